@@ -1,7 +1,6 @@
 /** Formats measurements as a table with suitable units, and describes the machine. */
 import { execFileSync } from 'node:child_process'
 import { cpus, loadavg, release, tmpdir, totalmem } from 'node:os'
-import { fileURLToPath } from 'node:url'
 import type { Measurement } from '../microbenchmarks/measure.ts'
 import { digits } from './figures-table.ts'
 
@@ -47,9 +46,8 @@ export function machineLine(host: Machine): string {
 
 /** Empty outside of a checkout. */
 function commitOfCheckout(): string {
-  const directory = fileURLToPath(new URL('.', import.meta.url))
   try {
-    const options = { cwd: directory, encoding: 'utf8', stdio: 'pipe' } as const
+    const options = { cwd: import.meta.dirname, encoding: 'utf8', stdio: 'pipe' } as const
     return `commit ${execFileSync('git', ['rev-parse', '--short', 'HEAD'], options).trim()}`
   } catch {
     return ''

@@ -7,7 +7,6 @@
  */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
 import { BROKER_NAME, Cluster } from '../../../test/harness/cluster.ts'
 import {
@@ -82,7 +81,7 @@ async function measure(clients: number, seconds: number): Promise<void> {
     await look('nobody')
     // The load itself makes the broker touch more of its log's memory.
     const before = memory()
-    const args = [fileURLToPath(import.meta.url), '--idle', address, '--clients', String(clients)]
+    const args = [import.meta.filename, '--idle', address, '--clients', String(clients)]
     const others = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'inherit'] })
     await once(others.stdout, 'data')
     const more = (memory() - before) / MIB

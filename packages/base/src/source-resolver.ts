@@ -24,8 +24,9 @@ registerHooks({
     const directory = parent.slice(PACKAGES.length, parent.indexOf('/', PACKAGES.length))
     // The conditions tell `require` from `import`.
     const key = `${directory} ${specifier} ${context.conditions}`
-    const found = byName.get(key) ?? { ...nextResolve(specifier, context), shortCircuit: true }
-    byName.set(key, found)
-    return found
+    return byName.getOrInsertComputed(key, () => ({
+      ...nextResolve(specifier, context),
+      shortCircuit: true,
+    }))
   },
 })

@@ -39,8 +39,7 @@ export function confinedAdmin(
   const results = new Map<Lookup, Promise<string[]>>()
   const isBroker = async (address: string): Promise<boolean> => {
     for (const lookup of LOOKUPS) {
-      const result = results.get(lookup) ?? lookup(admin)
-      results.set(lookup, result)
+      const result = results.getOrInsertComputed(lookup, () => lookup(admin))
       if ((await result).includes(address)) return true
     }
     // Not remembered, because a broker may register while the command runs.

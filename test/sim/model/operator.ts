@@ -2,7 +2,7 @@
  * The step `mqadmin`: runs the command, tells the models what the manual says that it does, and
  * checks that an update has changed exactly what it named.
  */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempDisposableSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
@@ -160,14 +160,10 @@ export class Operator {
   }
 
   async #withFile(step: Step, entry: Fields): Promise<CommandResult> {
-    const directory = mkdtempSync(join(tmpdir(), 'model-'))
-    const path = join(directory, 'list.json')
-    try {
-      writeFileSync(path, JSON.stringify([entry]))
-      return await this.#mqadmin([step.word(0), '-c', step.flag('-c') as string, '-f', path])
-    } finally {
-      rmSync(directory, { recursive: true })
-    }
+    using directory = mkdtempDisposableSync(join(tmpdir(), 'model-'))
+    const path = join(directory.path, 'list.json')
+    writeFileSync(path, JSON.stringify([entry]))
+    return await this.#mqadmin([step.word(0), '-c', step.flag('-c') as string, '-f', path])
   }
 
   async #mqadmin(words: readonly string[]): Promise<CommandResult> {

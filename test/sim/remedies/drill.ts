@@ -3,7 +3,7 @@
  * and ends with a healthy cluster, and every acknowledged message is delivered or counted.
  */
 import assert from 'node:assert/strict'
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempDisposableSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { TopicAccounting } from '@ringledger/protocol'
@@ -65,14 +65,10 @@ export async function withDrill(
   print: ((line: string) => void) | undefined,
   run: (drill: Drill) => Promise<void>,
 ): Promise<Drill> {
-  const directory = mkdtempSync(join(tmpdir(), 'remedies-'))
-  try {
-    const drill = new Drill(own, new Cluster(scenarios, print), directory)
-    await drill.cluster.loop.run(() => run(drill))
-    return drill
-  } finally {
-    rmSync(directory, { recursive: true })
-  }
+  using directory = mkdtempDisposableSync(join(tmpdir(), 'remedies-'))
+  const drill = new Drill(own, new Cluster(scenarios, print), directory.path)
+  await drill.cluster.loop.run(() => run(drill))
+  return drill
 }
 
 export class Drill {

@@ -6,10 +6,9 @@ import { spawnSync } from 'node:child_process'
 import {
   existsSync,
   mkdirSync,
-  mkdtempSync,
+  mkdtempDisposableSync,
   readdirSync,
   renameSync,
-  rmSync,
   writeFileSync,
 } from 'node:fs'
 import { homedir } from 'node:os'
@@ -98,18 +97,14 @@ function fetchJars(directory: string, onFetch: (text: string) => void): void {
   onFetch(`download of RocketMQ's proxy ${VERSION} with Maven (first use only)`)
   const parent = join(directory, '..')
   mkdirSync(parent, { recursive: true })
-  const made = mkdtempSync(join(parent, 'new-'))
-  try {
-    writeFileSync(join(made, 'pom.xml'), PROJECT)
-    const copy = ['-q', '-B', 'dependency:copy-dependencies', '-DoutputDirectory=jars']
-    const options = { cwd: made, encoding: 'utf8', timeout: FETCH_LIMIT_MS } as const
-    const { status, stdout, stderr, error } = spawnSync('mvn', copy, options)
-    if (status !== 0) {
-      const output = `${stdout}${stderr}`.trim().split('\n').slice(0, SHOWN_LINES).join('\n    ')
-      throw missing(`mvn could not download RocketMQ's proxy: ${error?.message ?? output}`)
-    }
-    if (!hasProxy(directory)) renameSync(join(made, 'jars'), directory)
-  } finally {
-    rmSync(made, { recursive: true, force: true })
+  using made = mkdtempDisposableSync(join(parent, 'new-'))
+  writeFileSync(join(made.path, 'pom.xml'), PROJECT)
+  const copy = ['-q', '-B', 'dependency:copy-dependencies', '-DoutputDirectory=jars']
+  const options = { cwd: made.path, encoding: 'utf8', timeout: FETCH_LIMIT_MS } as const
+  const { status, stdout, stderr, error } = spawnSync('mvn', copy, options)
+  if (status !== 0) {
+    const output = `${stdout}${stderr}`.trim().split('\n').slice(0, SHOWN_LINES).join('\n    ')
+    throw missing(`mvn could not download RocketMQ's proxy: ${error?.message ?? output}`)
   }
+  if (!hasProxy(directory)) renameSync(join(made.path, 'jars'), directory)
 }

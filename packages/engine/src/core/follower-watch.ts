@@ -73,8 +73,10 @@ export class FollowerWatch {
     let hasChanged = followers.size !== peers.length
     if (followers.size > peers.length) followers.clear()
     for (const peer of peers) {
-      const follower = followers.get(peer.id) ?? { lag: new Lag(), isReplicating: false }
-      followers.set(peer.id, follower)
+      const follower = followers.getOrInsertComputed(peer.id, () => ({
+        lag: new Lag(),
+        isReplicating: false,
+      }))
       const lagMs = follower.lag.update(raft.commitPosition, peer.matchPosition, nowMs)
       const isResponding = peer.connected && peer.silentTicks * TICK_MS < limitMs / 2
       const isReplicating = isResponding && lagMs < limitMs && !peer.recovering

@@ -86,8 +86,7 @@ export async function checkTargets(
     const stats = statSync(directory)
     if (!stats.isDirectory()) throw rejection(`${directory} is not a directory`)
     accessSync(directory, constants.W_OK)
-    const device = devices.get(stats.dev) ?? { directory, neededBytes: 0 }
-    devices.set(stats.dev, device)
+    const device = devices.getOrInsertComputed(stats.dev, () => ({ directory, neededBytes: 0 }))
     for (const file of own) device.neededBytes += await restoredBytesOf(from, file)
     if (part === Part.STATE)
       device.neededBytes += (info.lastIndex - info.firstIndex + 1) * INDEX_UNIT_BYTES

@@ -1,7 +1,7 @@
 /**
  * Describes, for an operator, the first message at which two copies of the old commit log differ.
  */
-import { closeSync, mkdtempSync, openSync, rmSync } from 'node:fs'
+import { closeSync, mkdtempDisposableSync, openSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { writeFully } from '@ringledger/base'
@@ -73,8 +73,8 @@ async function findDifference(options: DifferenceOptions): Promise<Difference | 
   const from = known?.messageAt ?? file.offset
   const end = Math.min(file.offset + file.sizeBytes, otherFile.offset + otherFile.sizeBytes)
   const to = Math.min(end, verdict.beforeOffset + MAX_READ_BYTES)
-  const scratch = mkdtempSync(join(tmpdir(), 'ringledger-difference-'))
-  const path = join(scratch, file.name)
+  using scratch = mkdtempDisposableSync(join(tmpdir(), 'ringledger-difference-'))
+  const path = join(scratch.path, file.name)
   const descriptor = openSync(path, 'w')
   try {
     for (let at = from; at < to; at += MAX_READ_BYTES) {
@@ -90,7 +90,6 @@ async function findDifference(options: DifferenceOptions): Promise<Difference | 
     )
   } finally {
     closeSync(descriptor)
-    rmSync(scratch, { recursive: true })
   }
 }
 

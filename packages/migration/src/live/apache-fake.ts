@@ -159,9 +159,7 @@ export class ApacheFake {
 
   #lastFile(): Buffer {
     const position = this.maxPosition - (this.maxPosition % this.#fileBytes)
-    const file = this.#files.get(position) ?? Buffer.alloc(this.#fileBytes)
-    this.#files.set(position, file)
-    return file
+    return this.#files.getOrInsertComputed(position, () => Buffer.alloc(this.#fileBytes))
   }
 
   #send(topic: string, queueId: number, body: Buffer, bornHost: Buffer): FakeResponse {

@@ -41,3 +41,11 @@ test('a time of zero or less means never', () => {
   assert.equal(formatTime(-1), undefined)
   assert.equal(formatTime(Number.NaN), undefined)
 })
+
+test('local time follows a POSIX zone, as containers often set it', (t) => {
+  const { TZ } = process.env
+  t.after(() => (TZ === undefined ? delete process.env.TZ : (process.env.TZ = TZ)))
+  process.env.TZ = 'CST-8'
+  assert.equal(formatTime(1e12), '2001-09-09 09:46:40.000')
+  assert.equal(parseTime('2001-09-09 09:46:40'), 1e12)
+})

@@ -1,4 +1,7 @@
-/** Reads and formats times, in local time as in Apache's tools. */
+/**
+ * Reads and formats times, in local time as in Apache's tools. It uses `Date`, because `Temporal`
+ * takes a POSIX zone such as TZ=CST-8 for UTC.
+ */
 import { UsageError } from './errors.ts'
 
 /** Apache's option and output, ISO 8601, and our output. */

@@ -1,6 +1,7 @@
 /**
  * Generates a self-signed certificate, for ports that must use TLS before real certificates exist.
- * Node.js cannot generate certificates, so this encodes the DER format directly (RFC 5280).
+ * Node.js cannot generate certificates, so this encodes the DER format directly (RFC 5280). Loading
+ * the library of `configure` would stall a broker's core thread for 100 ms at its first TLS client.
  */
 import { generateKeyPairSync, randomBytes, sign } from 'node:crypto'
 

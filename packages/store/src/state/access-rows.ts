@@ -102,8 +102,7 @@ function readPolicy(
   if (policyType === undefined) return 'policyType must be Custom or Default'
   const { entries } = policy
   if (!Array.isArray(entries) || entries.length === 0) return 'The policy entries is empty.'
-  const ofType = known.get(policyType) ?? new Map<string, PolicyEntry>()
-  known.set(policyType, ofType)
+  const ofType = known.getOrInsertComputed(policyType, () => new Map<string, PolicyEntry>())
   for (const value of entries) {
     const entry = readEntry(value)
     if (typeof entry === 'string') return entry

@@ -63,9 +63,8 @@ export class LatestTable<Row> {
 
   hold(name: string, row?: Row): Release {
     const change = { row }
-    const changes = this.#inFlight.get(name) ?? []
+    const changes = this.#inFlight.getOrInsert(name, [])
     changes.push(change)
-    this.#inFlight.set(name, changes)
     return () => {
       changes.splice(changes.indexOf(change), 1)
       if (changes.length === 0) this.#inFlight.delete(name)

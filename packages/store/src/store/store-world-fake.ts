@@ -1,6 +1,6 @@
 /** Messages and records for store tests, with a model of the expected store content. */
 import assert from 'node:assert/strict'
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempDisposableSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { encodeBatch, javaHashCode, MessageSysFlag, SystemTopic } from '@ringledger/protocol'
@@ -172,10 +172,6 @@ export function describeUnit(unit: Omit<Expected, 'keys'>): string {
 }
 
 export function inDirectory(use: (directory: string) => void): void {
-  const directory = mkdtempSync(join(tmpdir(), 'ringledger-store-'))
-  try {
-    use(join(directory, 'store'))
-  } finally {
-    rmSync(directory, { recursive: true })
-  }
+  using directory = mkdtempDisposableSync(join(tmpdir(), 'ringledger-store-'))
+  use(join(directory.path, 'store'))
 }

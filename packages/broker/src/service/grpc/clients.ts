@@ -151,12 +151,10 @@ export class GrpcClients {
     }
     const text = JSON.stringify([clientType, subscription ?? publishing?.topics])
     if (this.#known.size >= MAX_KNOWN) this.#known.clear()
-    const membership = this.#known.get(text) ?? {
+    return this.#known.getOrInsertComputed(text, () => ({
       topics: subscription ? [] : (publishing?.topics.map(({ name }) => name) ?? []),
       consumer: subscription && consumerOf(clientType, subscription),
-    }
-    this.#known.set(text, membership)
-    return membership
+    }))
   }
 
   #keep(client: Client): void {

@@ -86,8 +86,7 @@ export function readMessage(bytes: Buffer): Message {
   const fields = new Fields(bytes, 0, bytes.length)
   while (fields.next()) {
     const { number, start, end } = fields
-    const values = found.get(number) ?? []
-    found.set(number, values)
+    const values = found.getOrInsert(number, [])
     // Only numbers have a value; a text may be empty.
     values.push(fields.isNumber ? fields.signed() : Buffer.from(bytes.subarray(start, end)))
   }

@@ -98,10 +98,9 @@ function unreportedIn(cluster: readonly Metadata[]): Map<string, Set<string>> {
     for (const topic of own.topics?.keys() ?? []) {
       const all = new Set(cluster.flatMap((one) => readersOf(one, topic)))
       for (const group of all.difference(new Set(readersOf(own, topic)))) {
-        const places = found.get(group) ?? new Set<string>()
+        const places = found.getOrInsert(group, new Set())
         // A deletion on one broker group leaves its retry topic there.
         for (const name of [topic, retryTopicOf(group)]) places.add(`${own.name} ${name}`)
-        found.set(group, places)
       }
     }
   }
