@@ -5,8 +5,8 @@ packages:
   - scripts
   - test
 catalog:
-  "@aws-sdk/client-s3": 3.1203.0
-  "@aws-sdk/client-sqs": 3.1197.0
+  "@aws-sdk/client-s3": 3.1204.0
+  "@aws-sdk/client-sqs": 3.1204.0
   "@babel/parser": 8.1.10
   "@biomejs/biome": 2.6.13
   "@grpc/grpc-js": 1.14.7
@@ -17,7 +17,6 @@ catalog:
   "@opentelemetry/sdk-metrics": 3.2.0
   "@peculiar/asn1-schema": 3.3.1
   "@peculiar/asn1-x509": 3.3.1
-  "@types/node": 26.6.13
   ajv: 8.21.0
   ali-ons: 3.12.0
   asn1js: 4.1.0
@@ -26,16 +25,15 @@ catalog:
   diff: 10.0.1
   fast-check: 5.0.1
   hdr-histogram-js: 3.0.1
-  hono: 5.0.9
+  hono: 5.0.10
   "@hono/node-server": 2.2.0
   htm: 3.1.1
   kubernetes-models: 5.1.0
   msgpackr: 2.1.6
-  node: 26.15.1
   pino: 10.4.0
   piscina: 5.4.0
   playwright-core: 1.66.1
-  preact: 11.3.0
+  preact: 11.3.1
   recheck: 4.6.2
   tinybench: 6.2.7
   typescript: 7.1.2
@@ -44,18 +42,16 @@ catalog:
   yaml: 2.9.1
 allowBuilds:
   esbuild: false
-  node: true
   protobufjs: false
-ignoredOptionalDependencies:
+overrides:
   # A native addon that every thread would load; the tarball omits it too.
-  - msgpackr-extract
+  "msgpackr-extract:optional": "-"
   # Without its native program, recheck runs in JavaScript.
-  - recheck-jar
+  "recheck-jar:optional": "-"
 linkWorkspacePackages: true
 publicHoistPattern:
   - "@biomejs/biome"
   - fast-check
-  - node
   - recheck
   - tinybench
 # npx starts the very version that package.json pins, so pnpm need not look for itself.

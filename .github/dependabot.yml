@@ -1,4 +1,4 @@
-# The tests pin old clients on purpose, and the image's Node.js follows pnpm-workspace.yaml.
+# The tests pin old clients on purpose.
 version: 2
 updates:
   - package-ecosystem: npm
@@ -7,8 +7,6 @@ updates:
       interval: monthly
     commit-message:
       prefix: deps
-    ignore:
-      - dependency-name: node
     groups:
       compatible:
         update-types: [minor, patch]

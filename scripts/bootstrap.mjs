@@ -1,25 +1,22 @@
 /**
- * Installs everything that this checkout needs, given Node 20 or newer and npm: pnpm, the pinned
- * Node version, and the dependencies in the lockfile. A stamp in node_modules makes repeated calls
- * return immediately. With `--runtime` the development tools are left out, unless they are already
- * there. `--start`, for the commands in bin/, also installs only a fresh checkout, because a
- * restarting server must not download anything. Plain JavaScript without dependencies.
+ * Installs everything that this checkout needs, given Node.js and npm: pnpm, and the dependencies
+ * in the lockfile. A stamp in node_modules makes repeated calls return immediately. With
+ * `--runtime` the development tools are left out, unless they are already there. `--start`, for the
+ * commands in bin/, also installs only a fresh checkout, because a restarting server must not
+ * download anything. An old Node.js must be able to load this file: see check-node.mjs.
  */
+import '../bin/js/check-node.mjs'
 import { spawn } from 'node:child_process'
 import { createHash } from 'node:crypto'
-import { accessSync, constants, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import fs from 'node:fs'
 import { dirname, join } from 'node:path'
-import { fileURLToPath } from 'node:url'
-import { exitUnlessBuildable } from '../bin/js/prepare.mjs'
 
-const MIN_NODE_MAJOR = 20
+const { accessSync, constants, existsSync, readFileSync, rmSync, writeFileSync } = fs
 const INSTALL_LIMIT_MS = 15 * 60_000
-const ROOT = dirname(dirname(fileURLToPath(import.meta.url)))
+const ROOT = dirname(import.meta.dirname)
 const STAMP = join(ROOT, 'node_modules', '.ringledger-stamp')
 /** Ends the stamp of an install without development tools. */
 const RUNTIME_ONLY = ' runtime'
-/** The installed Node, which runs everything in RingLedger. */
-export const NODE = join(ROOT, 'node_modules', '.bin', 'node')
 
 const NO_REGISTRY =
   'cannot reach the npm registry: check the network, or set a proxy (npm config set proxy …).\n  A server needs no registry: install the package on it, as described in docs/operate/three-servers.md'
@@ -41,20 +38,13 @@ function wantedStamp() {
 /** What was installed here: the stamp, or nothing. */
 function installedStamp() {
   try {
-    return existsSync(NODE) ? readFileSync(STAMP, 'utf8') : undefined
+    return readFileSync(STAMP, 'utf8')
   } catch {
     return undefined
   }
 }
 
-function checkMachine() {
-  const major = Number(process.versions.node.split('.')[0])
-  if (major < MIN_NODE_MAJOR) {
-    const way = 'install a newer one from https://nodejs.org or with your package manager'
-    throw new Rejection(
-      `Node ${process.versions.node} is too old, ${MIN_NODE_MAJOR} or newer is needed: ${way}`,
-    )
-  }
+function checkWritable() {
   const modules = join(ROOT, 'node_modules')
   for (const directory of [ROOT, modules]) {
     if (directory === modules && !existsSync(modules)) continue
@@ -72,15 +62,12 @@ function explain(output) {
   const network =
     /ENOTFOUND|EAI_AGAIN|ECONNREFUSED|ECONNRESET|ETIMEDOUT|ENETUNREACH|META_FETCH_FAIL/
   if (network.test(output)) return NO_REGISTRY
-  if (/ENOSPC/.test(output)) return 'the disk is full: free about 500 MB'
+  if (/ENOSPC/.test(output)) return 'the disk is full: free about 400 MB'
   if (/EACCES|EPERM|EROFS/.test(output)) {
     return 'cannot write to the npm or pnpm cache: check the owner of ~/.npm and ~/.local/share/pnpm'
   }
   if (/OUTDATED_LOCKFILE/.test(output)) {
     return 'pnpm-lock.yaml does not match the package.json files: undo the change, or run pnpm install'
-  }
-  if (/libatomic/.test(output)) {
-    return 'Node.js needs a library that is not installed: apt-get install libatomic1, or dnf install libatomic'
   }
   return FAILED
 }
@@ -161,8 +148,7 @@ async function install(pnpm, hasTools) {
 }
 
 /** Installs everything, unless it is already installed for the present state of the checkout. */
-export async function bootstrap({ isStart = false, needsTools = !isStart } = {}) {
-  exitUnlessBuildable()
+async function installUnlessDone({ isStart = false, needsTools = !isStart }) {
   const wanted = wantedStamp()
   const installed = installedStamp()
   const hasRuntime = installed === wanted + RUNTIME_ONLY
@@ -171,7 +157,9 @@ export async function bootstrap({ isStart = false, needsTools = !isStart } = {})
     const way = 'run this once, which may fetch packages:\n    node scripts/bootstrap.mjs'
     throw new Rejection(`${ROOT} needs other packages since it was updated; ${way}`)
   }
-  checkMachine()
+  const { exitUnlessBuildable } = await import('../bin/js/prepare.mjs')
+  exitUnlessBuildable()
+  checkWritable()
   const manifest = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'))
   const startMs = Date.now()
   const hasTools = needsTools || existsSync(join(ROOT, 'node_modules', '.bin', 'tsc'))
@@ -180,19 +168,23 @@ export async function bootstrap({ isStart = false, needsTools = !isStart } = {})
   // The servers must still start if only the tools cannot be fetched.
   if (!hasRuntime) rmSync(STAMP, { force: true })
   await install(manifest.packageManager, hasTools)
-  if (!existsSync(NODE)) {
-    throw new Rejection(`${NODE} is missing after the install: remove node_modules and try again`)
-  }
   writeFileSync(STAMP, hasTools ? wanted : wanted + RUNTIME_ONLY)
   const seconds = ((Date.now() - startMs) / 1000).toFixed(0)
   process.stderr.write(`  installed in ${seconds} s${process.stderr.isTTY ? '\x1b[K' : ''}\n`)
 }
 
-if (process.argv[1] === fileURLToPath(import.meta.url)) {
-  const isStart = process.argv[2] === '--start'
-  bootstrap({ isStart, needsTools: !isStart && process.argv[2] !== '--runtime' }).catch((error) => {
+/** Exits with the reason if the install fails. */
+export async function bootstrap(options = {}) {
+  try {
+    await installUnlessDone(options)
+  } catch (error) {
     const text = error instanceof Rejection ? error.message : error.stack
     process.stderr.write(`RingLedger: cannot install: ${text}\n`)
-    process.exitCode = 1
-  })
+    process.exit(1)
+  }
+}
+
+if (import.meta.main) {
+  const isStart = process.argv[2] === '--start'
+  void bootstrap({ isStart, needsTools: !isStart && process.argv[2] !== '--runtime' })
 }

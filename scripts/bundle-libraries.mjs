@@ -27,21 +27,14 @@ function manifestOf(directory) {
 /**
  * Copies what runs of the dependencies of the package in `directory`, and of those that they need,
  * into its `node_modules`. Optional dependencies are left out; they would need a compiler. `from`
- * is where they are installed. `unpackOwn` puts a package of this repository into a directory, and
- * returns whether it is one. Writes the licences of the others into `licenses.txt`.
+ * is where they are installed. Writes their licences into `licenses.txt`.
  */
-export function bundleLibraries(directory, from, unpackOwn = () => false) {
+export function bundleLibraries(directory, from) {
   const copied = new Map()
-  const own = new Set()
   const copy = (name, user) => {
-    if (name === TYPES || own.has(name)) return
+    if (name === TYPES) return
     const target = join(directory, 'node_modules', name)
     const found = findPackage(name, user)
-    if (unpackOwn(name, target)) {
-      own.add(name)
-      for (const needed of Object.keys(manifestOf(found).dependencies ?? {})) copy(needed, found)
-      return
-    }
     const before = copied.get(name)
     if (before === found) return
     if (before !== undefined)

@@ -1,128 +1,102 @@
 /**
- * Packs the published packages (`npm run pack:all -- <directory>`): `ringledger` with all commands,
- * the messaging client, and the engine with what it needs.
- * The tarballs can be installed with npm on Node 20.
+ * Packs the published packages (`npm run pack:all -- <directory>`). Each tarball has its libraries,
+ * and needs no other tarball.
  */
-
-import { spawnSync } from 'node:child_process'
+import { execFileSync } from 'node:child_process'
 import {
   cpSync,
   existsSync,
+  globSync,
   mkdirSync,
-  mkdtempSync,
-  readdirSync,
+  mkdtempDisposableSync,
   readFileSync,
-  rmSync,
+  writeFileSync,
 } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { dirname, join, resolve } from 'node:path'
-import { fileURLToPath } from 'node:url'
-import { bootstrap } from './bootstrap.mjs'
-import { stageMessaging } from './build-messaging.mjs'
-import { BUILT, buildPackages, publishedPackages } from './build-packages.mjs'
+import { join, resolve } from 'node:path'
+import { build } from './build.mjs'
 import { buildRingledger } from './build-ringledger.mjs'
 import { bundleLibraries } from './bundle-libraries.mjs'
 import { adaptExamples } from './packed-examples.mjs'
-import { copyReleasedPaths } from './released-paths.mjs'
+import { PACKAGES, PARTS, ROOT } from './published.mjs'
 
-const ROOT = dirname(dirname(fileURLToPath(import.meta.url)))
 const DEFAULT_DIRECTORY = 'tmp/packages'
 /** Listed in `files` for a git URL that npm installs without a build. */
 const SOURCES = /^(packages|scripts|tsconfig)/
+/** What the launcher of a command imports. */
+const LAUNCH_FILES = ['bin/js/launch.mjs', 'bin/js/check-node.mjs']
 
 async function main(directory) {
-  await bootstrap()
-  buildPackages()
-  await buildRingledger()
   mkdirSync(directory, { recursive: true })
-  const filters = publishedPackages().flatMap((name) => ['--filter', `./packages/${name}`])
-  pack(directory, ['--recursive', ...filters])
-  // In this order: the command needs the engine as it is packed alone.
-  for (const name of ['ledger-cli', 'engine']) packWhole(directory, name)
-  await packMessaging(directory)
+  await buildRingledger()
   packRingledger(directory)
-  for (const name of readdirSync(directory).filter((file) => file.endsWith('.tgz'))) {
+  for (const folder of Object.keys(PARTS)) await packPart(folder, directory)
+  for (const name of globSync('*.tgz', { cwd: directory }).sort()) {
     process.stdout.write(`${join(directory, name)}\n`)
   }
 }
 
-const isHere = (name) => existsSync(join(ROOT, name))
-
-/**
- * Packs a package again, with the others that it needs inside: so one tarball is enough for who
- * only wants the log.
- */
-function packWhole(directory, name) {
-  const copy = mkdtempSync(join(tmpdir(), 'ringledger-pack-'))
-  const tarballOf = (packed) => {
-    const prefix = `${packed.replace('@', '').replace('/', '-')}-`
-    const found = readdirSync(directory).find((file) => {
-      return file.startsWith(prefix) && /^\d/.test(file.slice(prefix.length))
-    })
-    return found && join(directory, found)
-  }
-  try {
-    unpack(tarballOf(`@ringledger/${name}`), copy)
-    const from = join(ROOT, 'packages', name)
-    bundleLibraries(copy, from, (needed, target) => {
-      const tarball = tarballOf(needed)
-      if (tarball !== undefined) unpack(tarball, target)
-      return tarball !== undefined
-    })
-    run('npm', ['pack', '--ignore-scripts', '--pack-destination', directory], copy)
-  } finally {
-    rmSync(copy, { recursive: true, force: true })
-  }
-}
-
-export async function packMessaging(directory) {
-  const copy = mkdtempSync(join(tmpdir(), 'ringledger-pack-'))
-  try {
-    await stageMessaging(copy)
-    run('npm', ['pack', '--ignore-scripts', '--pack-destination', directory], copy)
-  } finally {
-    rmSync(copy, { recursive: true, force: true })
-  }
-}
-
-function unpack(tarball, directory) {
-  mkdirSync(directory, { recursive: true })
-  run('tar', ['-xzf', tarball, '-C', directory, '--strip-components=1'], ROOT)
-}
+const manifestIn = (directory) => JSON.parse(readFileSync(join(directory, 'package.json'), 'utf8'))
+const newCopy = () => mkdtempDisposableSync(join(tmpdir(), 'ringledger-pack-'))
 
 /** The files and folders of the repository that the tarball `ringledger` has. */
 export function packedPaths() {
-  const { files } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'))
-  const built = files.filter((name) => !SOURCES.test(name))
-  return ['package.json', 'README.md', 'LICENSE', ...built].filter(isHere)
+  const built = manifestIn(ROOT).files.filter((name) => !SOURCES.test(name))
+  const names = ['package.json', 'README.md', 'LICENSE', ...built]
+  return names.filter((name) => existsSync(join(ROOT, name)))
 }
 
-/** Packs a copy of the package's files, together with its libraries. */
+/** Packs the `dist` that `buildRingledger` has written. */
 export function packRingledger(directory) {
-  const copy = mkdtempSync(join(tmpdir(), 'ringledger-pack-'))
-  try {
-    for (const name of packedPaths()) {
-      cpSync(join(ROOT, name), join(copy, name), { recursive: true })
-    }
-    copyReleasedPaths(copy)
-    adaptExamples(copy)
-    bundleLibraries(copy, ROOT)
-    run('npm', ['pack', '--ignore-scripts', '--pack-destination', directory], copy)
-  } finally {
-    rmSync(copy, { recursive: true, force: true })
+  using copy = newCopy()
+  for (const name of packedPaths()) {
+    cpSync(join(ROOT, name), join(copy.path, name), { recursive: true })
+  }
+  adaptExamples(copy.path)
+  pack(copy.path, directory)
+}
+
+/** Builds and packs one of `PARTS`. */
+export async function packPart(folder, directory) {
+  using copy = newCopy()
+  const libraries = await build(PARTS[folder], join(copy.path, 'dist'))
+  const manifest = manifestOfPart(folder, libraries)
+  writeFileSync(join(copy.path, 'package.json'), JSON.stringify(manifest))
+  cpSync(join(PACKAGES, folder, 'README.md'), join(copy.path, 'README.md'))
+  for (const name of ['LICENSE', ...(manifest.bin ? LAUNCH_FILES : [])]) {
+    cpSync(join(ROOT, name), join(copy.path, name))
+  }
+  pack(copy.path, directory)
+}
+
+function manifestOfPart(folder, libraries) {
+  const { name, version, description, keywords, license, type, bin } = manifestIn(
+    join(PACKAGES, folder),
+  )
+  const { engines, dependencies } = manifestIn(ROOT)
+  const stem = `./dist/${folder}/src/index`
+  const hasCommonJs = PARTS[folder].commonJs !== undefined
+  const entry = {
+    ...(hasCommonJs && { require: { types: `${stem}.d.cts`, default: `${stem}.cjs` } }),
+    types: `${stem}.d.ts`,
+    default: `${stem}.js`,
+  }
+  const commands = Object.entries(bin ?? {}).map(([key, path]) => [key, join('dist', folder, path)])
+  // The messaging client promises to have no dependency at all.
+  const needed = folder === 'messaging' ? libraries : ['@types/node', ...libraries]
+  return {
+    ...{ name, version, description, keywords, license, type, engines },
+    ...(bin && { bin: Object.fromEntries(commands) }),
+    ...(hasCommonJs && { main: entry.require.default, types: entry.types }),
+    exports: { '.': entry, './package.json': './package.json' },
+    dependencies: Object.fromEntries(needed.map((library) => [library, dependencies[library]])),
   }
 }
 
-function pack(directory, selection) {
-  const { packageManager } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'))
-  run('npx', ['--yes', packageManager, ...selection, 'pack', '--pack-destination', directory], ROOT)
-}
-
-function run(command, args, cwd) {
-  const env = { ...process.env, [BUILT]: 'yes' }
-  const { status, stdout, stderr, error } = spawnSync(command, args, { cwd, encoding: 'utf8', env })
-  if (error !== undefined) throw error
-  if (status !== 0) throw new Error(`${command} ${args.join(' ')} failed:\n${stdout}${stderr}`)
+function pack(copy, directory) {
+  bundleLibraries(copy, ROOT)
+  const args = ['pack', '--ignore-scripts', '--pack-destination', directory]
+  execFileSync('npm', [...args, '--loglevel=error'], { cwd: copy, stdio: 'pipe' })
 }
 
 /**
@@ -141,7 +115,7 @@ function replacePlainTarball() {
   )
 }
 
-if (process.argv[1] === fileURLToPath(import.meta.url)) {
+if (import.meta.main) {
   if (process.argv[2] === '--postpack') replacePlainTarball()
   else await main(resolve(process.argv[2] ?? DEFAULT_DIRECTORY))
 }

@@ -47,20 +47,17 @@ jobs:
       fail-fast: false
       matrix:
         system: [windows-2025, macos-15]
-        node: [22, 26]
     runs-on: ${{ matrix.system }}
     timeout-minutes: 20
     steps:
       - uses: actions/checkout@v6
         with:
           path: clone
-          sparse-checkout: |
-            test/pack
-            test/windows
+          sparse-checkout: test/pack
           persist-credentials: false
       - uses: actions/setup-node@v6
         with:
-          node-version: ${{ matrix.node }}
+          node-version: 26
       - uses: actions/download-artifact@v7
         with:
           name: packages
@@ -68,8 +65,8 @@ jobs:
         run: |
           echo '{"private":true}' > package.json
           npm install ./ringledger-[0-9]*.tgz
-          cp clone/test/pack/library.mjs clone/test/windows/installed.mjs .
-      - run: node library.mjs
+          cp clone/test/pack/library.mjs clone/test/pack/installed.mjs .
+      - run: node library.mjs 11000
       - run: node installed.mjs 12000
       - name: Quick start
         run: |

@@ -24,7 +24,6 @@ jobs:
           - sqs
           - minio
           - seeds
-          - windows
           - bench
     uses: ./.github/workflows/suite.yml
     with:

@@ -1,4 +1,4 @@
 #!/usr/bin/env node
 import { start } from './start.mjs'
 
-await start('mqadmin', 'cli/bin/mqadmin.mjs')
+start('mqadmin', 'cli/bin/mqadmin.mjs')

@@ -1,4 +1,4 @@
 #!/usr/bin/env node
 import { start } from './start.mjs'
 
-await start('mqbroker', 'cli/bin/mqbroker.mjs')
+start('mqbroker', 'cli/bin/mqbroker.mjs')

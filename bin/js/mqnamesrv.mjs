@@ -1,4 +1,4 @@
 #!/usr/bin/env node
 import { start } from './start.mjs'
 
-await start('mqnamesrv', 'cli/bin/mqnamesrv.mjs')
+start('mqnamesrv', 'cli/bin/mqnamesrv.mjs')

@@ -1,4 +1,4 @@
 #!/usr/bin/env node
 import { start } from './start.mjs'
 
-await start('mqshutdown', 'cli/bin/mqshutdown.mjs')
+start('mqshutdown', 'cli/bin/mqshutdown.mjs')

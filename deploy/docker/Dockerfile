@@ -1,8 +1,6 @@
 # An image with mqnamesrv, mqbroker and mqadmin. In a clone:
 #   docker build -f deploy/docker/Dockerfile -t ringledger:0.8.0-dev .
 FROM node:26.15.1-slim AS build
-# The clone brings its own Node.js, which needs this library.
-RUN apt-get update && apt-get install --yes --no-install-recommends libatomic1
 WORKDIR /src
 COPY . .
 RUN npm run pack:all -- /packages

@@ -134,6 +134,8 @@ function checkRelative(
   }
   const target = posix.join(posix.dirname(path), specifier)
   if (packageOf(target) === home || isTest(path) || home === undefined) return undefined
+  // The commands of all packages share it, and it cannot be TypeScript.
+  if (target === 'bin/js/launch.mjs') return undefined
   return `"${specifier}" leaves the package; import it by its package name`
 }
 

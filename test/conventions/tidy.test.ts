@@ -91,11 +91,11 @@ function usesOf(file: SourceFile): string[] {
     .filter(({ specifier }) => specifier.startsWith('.'))
     .map(({ specifier }) => posix.join(home, specifier))
     .filter((path) => path !== tested)
-  // Launchers name their command as a path within the package.
+  // Launchers name their command by a relative path.
   const launched = /^packages\/[^/]+\/bin\//.test(file.path)
-    ? [...file.text.matchAll(/'(src\/[\w/-]+\.ts)'/g)].map((match) => match[1]!)
+    ? [...file.text.matchAll(/'(\.\.\/src\/[\w/-]+\.ts)'/g)].map((match) => match[1]!)
     : []
-  return [...imported, ...launched.map((path) => posix.join(home, '..', path))]
+  return [...imported, ...launched.map((path) => posix.join(home, path))]
 }
 
 test('the bans find what they ban, in code only', () => {

@@ -1,6 +1,6 @@
 /** Commands in a clone: what they fetch, and what they say when they would have to. */
 import assert from 'node:assert/strict'
-import { appendFileSync, cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs'
+import { appendFileSync, cpSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs'
 import { createServer } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -8,7 +8,7 @@ import { test } from 'node:test'
 import { ROOT, runCommand } from '../support/run-command.ts'
 
 const FILES = ['bin', 'scripts/bootstrap.mjs', 'package.json', 'pnpm-lock.yaml']
-const INSTALLED = ['.ringledger-stamp', '.bin/node']
+const STAMP = 'node_modules/.ringledger-stamp'
 
 /** A clone whose registry takes connections, closes them, and keeps what was asked. */
 async function cloneWithoutRegistry(context) {
@@ -35,16 +35,13 @@ async function cloneWithoutRegistry(context) {
     npm_config_cache: join(directory, 'npm'),
     npm_config_registry: `http://127.0.0.1:${server.address().port}`,
   }
-  const run = (name, ...args) => runCommand(join(clone, name), args, { env })
+  const run = (name, ...args) => runCommand(name, args, { cwd: clone, env })
   return { clone, registry, run }
 }
 
 /** As after an install: the rest of node_modules is found through the packages. */
 function install(clone) {
-  mkdirSync(join(clone, 'node_modules/.bin'), { recursive: true })
-  for (const name of INSTALLED) {
-    cpSync(join(ROOT, 'node_modules', name), join(clone, 'node_modules', name))
-  }
+  cpSync(join(ROOT, STAMP), join(clone, STAMP))
 }
 
 test('without a registry the first start asks it once, and says what to do', async (context) => {
@@ -66,10 +63,10 @@ test('an installed clone that was moved starts without the registry', async (con
 
 test('development tools are fetched only on request, and the servers start without them', async (context) => {
   const { clone, registry, run } = await cloneWithoutRegistry(context)
-  const bootstrap = (...args) => run('node_modules/.bin/node', join(clone, FILES[1]), ...args)
+  const bootstrap = (...args) => run(process.execPath, FILES[1], ...args)
   install(clone)
   assert.equal((await bootstrap('--runtime')).stderr, '', 'a complete install is kept')
-  appendFileSync(join(clone, 'node_modules/.ringledger-stamp'), ' runtime')
+  appendFileSync(join(clone, STAMP), ' runtime')
   assert.equal((await bootstrap('--runtime')).stderr, '')
   assert.deepEqual(registry.requests, [])
   assert.match((await bootstrap()).stderr, /installing development tools.*\n.*cannot reach/)

@@ -5,7 +5,7 @@
  */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { cpSync, mkdirSync, readFileSync, realpathSync, rmSync } from 'node:fs'
+import { cpSync, mkdirSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { eventually } from '../harness/eventually.ts'
 import { missingTools } from '../support/external-tools.ts'
@@ -78,7 +78,7 @@ export class SystemdServer {
 
   async boot(): Promise<void> {
     const { pid } = (this.#holder ??= await this.#makeRoot())
-    const node = realpathSync(join(ROOT, 'node_modules/.bin/node'))
+    const node = process.execPath
     this.#machine = startTied(
       ...['sh', '-c', IN_OWN_GROUPS, this.#namespace],
       ...['nsenter', '--mount', '--target', String(pid), 'systemd-nspawn', '--quiet'],

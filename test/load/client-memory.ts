@@ -3,7 +3,7 @@
  * producers of 4 MiB, while a quiet tenant sends and receives small messages. All use both
  * protocols, at the leader, at a follower, and at the other follower's group address.
  *
- *   npx node test/load/client-memory.ts [--consumers 2000] [--producers 500] [--seconds 45]
+ *   node test/load/client-memory.ts [--consumers 2000] [--producers 500] [--seconds 45]
  */
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'

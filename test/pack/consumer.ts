@@ -1,10 +1,10 @@
 /**
  * A program that uses the published packages, for the pack test. It is type-checked strictly
- * against their declarations, and runs on Node 24 in an empty project.
+ * against their declarations, and runs in an empty project. The argument is the first of three free
+ * ports.
  */
 import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync } from 'node:fs'
-import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import {
@@ -16,26 +16,16 @@ import {
   openLedger,
 } from '@ringledger/engine'
 import { LedgerClient, startLedgerServer } from '@ringledger/ledger-cli'
-import { encodeCommand } from '@ringledger/protocol'
 import { SpscRing } from 'sharedarraybuffer-ringbuffer'
 
+const PORT = Number(process.argv[2])
 const root = mkdtempSync(join(tmpdir(), 'ringledger-consumer-'))
-
-async function freePort(): Promise<number> {
-  const server = createServer()
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
-  const address = server.address()
-  await new Promise((resolve) => server.close(resolve))
-  assert.ok(typeof address === 'object' && address !== null)
-  return address.port
-}
 
 /** Three members in this process. */
 async function openGroup(): Promise<Ledger[]> {
-  const members: LedgerMember[] = []
-  for (const id of ['n0', 'n1', 'n2']) {
-    members.push({ id, host: '127.0.0.1', port: await freePort() })
-  }
+  const members: LedgerMember[] = [0, 1, 2].map((at) => {
+    return { id: `n${at}`, host: '127.0.0.1', port: PORT + at }
+  })
   const open = members.map(({ id }) =>
     openLedger({ directory: join(root, id), group: 'consumer', selfId: id, members }),
   )
@@ -77,7 +67,6 @@ async function useServer(): Promise<void> {
   await server.close()
 }
 
-assert.ok(encodeCommand({ code: 1, opaque: 1 }).length > 8)
 assert.ok(new SpscRing(SpscRing.allocate(64 * 1024)).freeBytes > 0)
 await useGroup()
 await useServer()

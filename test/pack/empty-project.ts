@@ -1,5 +1,5 @@
 /**
- * The machine of a user of the packages: Node 24 with its npm, and a project in which nothing but
+ * The machine of a user of the packages: Node.js with npm, and a project in which nothing but
  * the tarballs is installed. The tarballs are made in a copy of the checkout, so that the checkout
  * stays as it is.
  */
@@ -13,6 +13,10 @@ import { type CommandResult, ROOT, runCommand } from '../support/run-command.ts'
 
 const LEFT_OUT = new Set(['node_modules', 'dist', 'testdata', 'tmp', '.git', '.ringledger'])
 const CACHE = new ProgramCache('ringledger-test', 8 * 60_000)
+
+/** It has the plain name, because npm runs the install scripts of the others with that one. */
+export const OLDEST_NODE = 'node'
+export const TOO_OLD = 'RingLedger needs Node.js 26.1 or newer, but this is [\\d.]+: install it .*'
 
 export interface Packed {
   /** A fresh clone in which `npm run pack:all` was typed. */
@@ -72,10 +76,10 @@ export function nodesFor(context: TestContext): string | undefined {
 export class EmptyProject {
   readonly directory: string
   readonly #nodes: string
-  readonly #node: string
+  readonly #node: string | undefined
 
-  /** Makes the directory. `nodes` is the result of fetchNodes, and `node` the name of one of them. */
-  constructor(directory: string, nodes: string, node = 'node') {
+  /** `nodes` is the result of fetchNodes. `node` names one of them, to use instead of this one. */
+  constructor(directory: string, nodes: string, node?: string) {
     mkdirSync(directory)
     this.directory = directory
     this.#nodes = nodes
@@ -102,9 +106,18 @@ export class EmptyProject {
   type(
     program: string,
     args: readonly string[],
-    node: string = this.#node,
+    node: string | undefined = this.#node,
   ): Promise<CommandResult> {
     return runCommand(program, args, { cwd: this.directory, env: this.#environment(node) })
+  }
+
+  /** With a Node.js that is too old, the command prints one sentence and fails. */
+  async assertRejectsOldNodes(program: string, ...args: readonly string[]): Promise<void> {
+    for (const node of ['node-12', 'node-26.0']) {
+      const { code, stdout, stderr } = await this.type(program, args, node)
+      assert.match(stderr, new RegExp(`^${TOO_OLD}\\n$`), `${program} on ${node}: ${stderr}`)
+      assert.deepEqual([code, stdout], [1, ''])
+    }
   }
 
   /** Calls a package manager or the bundler. */
@@ -124,9 +137,9 @@ export class EmptyProject {
   }
 
   /** This Node comes first, for npm too. Variables of the test runner are removed. */
-  #environment(node: string): NodeJS.ProcessEnv {
+  #environment(node: string | undefined): NodeJS.ProcessEnv {
     const { NODE_OPTIONS: _options, NODE_TEST_CONTEXT: _context, ...rest } = process.env
-    const bin = join(this.#nodes, 'node_modules', node, 'bin')
+    const bin = node ? join(this.#nodes, 'node_modules', node, 'bin') : dirname(process.execPath)
     const XDG_CACHE_HOME = join(dirname(this.directory), 'cache')
     return { ...rest, XDG_CACHE_HOME, PATH: `${bin}${delimiter}${rest.PATH}` }
   }

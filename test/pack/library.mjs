@@ -1,11 +1,11 @@
 /**
  * What a program does with the log in a week, for the pack test: it runs in an empty project, from
- * the packed tarball, and ends with a line that says so.
+ * the packed tarball, and ends with a line that says so. The argument is the first of two free
+ * ports.
  */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
-import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Worker } from 'node:worker_threads'
@@ -13,6 +13,7 @@ import { AppendError, openLedger, openStateMachine } from 'ringledger'
 import { LedgerClient } from 'ringledger/client'
 import { findStore, startLedgerServer, verifyStore } from 'ringledger/server'
 
+const PORT = Number(process.argv[2])
 const root = mkdtempSync(join(tmpdir(), 'ringledger-library-'))
 const directory = join(root, 'log')
 
@@ -71,14 +72,7 @@ async function serve() {
 
 /** A new replica gets its state from a snapshot, and keeps it over a restart. */
 async function replicateState() {
-  const servers = [0, 1].map(() => createServer().listen(0, '127.0.0.1'))
-  await Promise.all(servers.map((server) => once(server, 'listening')))
-  const [n0, n1] = servers.map((server, at) => ({
-    id: `n${at}`,
-    host: '127.0.0.1',
-    port: server.address().port,
-  }))
-  await Promise.all(servers.map((server) => once(server.close(), 'close')))
+  const [n0, n1] = [0, 1].map((at) => ({ id: `n${at}`, host: '127.0.0.1', port: PORT + at }))
   const open = async (self) => {
     let total = 0
     const options = {

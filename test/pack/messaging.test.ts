@@ -1,13 +1,13 @@
-/** The tarball `@ringledger/messaging`, installed alone and run by Node.js 20. */
+/** The tarball `@ringledger/messaging`, installed alone. */
 import assert from 'node:assert/strict'
 import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { FakeCluster } from '../../packages/messaging/src/cluster-fake.ts'
-import { packMessaging } from '../../scripts/pack.mjs'
+import { packPart } from '../../scripts/pack.mjs'
 import { ROOT, runCommand } from '../support/run-command.ts'
-import { EmptyProject, nodesFor } from './empty-project.ts'
+import { EmptyProject, nodesFor, OLDEST_NODE } from './empty-project.ts'
 
 /** It ends only if `close` leaves no timer and no socket. */
 const PROGRAM = `
@@ -26,7 +26,7 @@ async function main() {
   topic.consume({ group: 'g' }, () => {})
   await client[Symbol.asyncDispose]()
   const timers = process.getActiveResourcesInfo().filter((one) => one === 'Timeout')
-  console.log(process.versions.node.split('.')[0], length, error instanceof MessagingError, timers)
+  console.log(length, error instanceof MessagingError, timers)
 }
 main()
 `
@@ -50,9 +50,9 @@ test('the messaging client alone', async (t) => {
   if (nodes === undefined) return
   const root = mkdtempSync(join(tmpdir(), 'ringledger-messaging-'))
   t.after(() => rmSync(root, { recursive: true, force: true }))
-  await packMessaging(root)
+  await packPart('messaging', root)
   const tarball = join(root, readdirSync(root)[0])
-  const project = new EmptyProject(join(root, 'project'), nodes, 'node-20')
+  const project = new EmptyProject(join(root, 'project'), nodes, OLDEST_NODE)
   project.write('package.json', '{"private":true}\n')
   await project.install(tarball)
   const modules = join(project.directory, 'node_modules')
@@ -60,7 +60,7 @@ test('the messaging client alone', async (t) => {
     const cluster = new FakeCluster()
     t.after(() => cluster.stop())
     const { code, stdout, stderr } = await project.run(program, ...(await cluster.start()))
-    assert.deepEqual([code, stdout, stderr], [0, '20 5002 true []\n', ''])
+    assert.deepEqual([code, stdout, stderr], [0, '5002 true []\n', ''])
   }
 
   await t.test('is small, and needs no library, thread or WebAssembly', () => {
@@ -68,7 +68,10 @@ test('the messaging client alone', async (t) => {
     const installed = JSON.parse(readFileSync(join(modules, '.package-lock.json'), 'utf8'))
     assert.deepEqual(Object.keys(installed.packages), ['node_modules/@ringledger/messaging'])
     for (const name of ['index.js', 'index.cjs']) {
-      const code = readFileSync(join(modules, '@ringledger/messaging', name), 'utf8')
+      const code = readFileSync(
+        join(modules, '@ringledger/messaging/dist/messaging/src', name),
+        'utf8',
+      )
       assert.doesNotMatch(code, /worker_threads|WebAssembly|import[._]meta|"node:fs/)
     }
   })

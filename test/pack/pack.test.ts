@@ -1,7 +1,6 @@
 /**
- * The packages as their users get them: tarballs made by `pnpm pack`, installed by plain npm on
- * Node 24 in an empty project, with their types. The kinds of install share out Node 20 and the
- * oldest version of each supported line. Needs the npm registry for their dependencies.
+ * The packages as their users get them: tarballs made by `npm run pack:all`, installed by plain npm
+ * in an empty project, with their types. Needs the npm registry.
  */
 import assert from 'node:assert/strict'
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
@@ -9,21 +8,23 @@ import { tmpdir } from 'node:os'
 import { basename, dirname, join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { NEEDS_EVERYTHING } from '../support/external-tools.ts'
+import { freeBasePort } from '../support/ports.ts'
 import { ROOT, runCommand } from '../support/run-command.ts'
-import { EmptyProject, fetchNodes, type Packed, packAll } from './empty-project.ts'
+import {
+  EmptyProject,
+  fetchNodes,
+  OLDEST_NODE,
+  type Packed,
+  packAll,
+  TOO_OLD,
+} from './empty-project.ts'
 import { COMMANDS, useCluster } from './use-cluster.ts'
 
 const PACKAGES = [
   'ringledger',
-  'ringledger-base',
-  'ringledger-consensus',
   'ringledger-engine',
-  'ringledger-hot-path',
-  'ringledger-io',
   'ringledger-ledger-cli',
   'ringledger-messaging',
-  'ringledger-network',
-  'ringledger-protocol',
   'sharedarraybuffer-ringbuffer',
 ]
 const STRICT = {
@@ -50,6 +51,9 @@ const MANAGERS = [
   { name: 'bun', add: (tarball: string) => ['bun', 'add', tarball], run: ['bunx', '--no-install'] },
 ]
 
+/** Ports that the system assigns could go to another test before the program listens. */
+const ports = async () => String(await freeBasePort([0, 1, 2]))
+
 /** Puts the complete programs of these pages into the project, as they stand. */
 function documentedPrograms(project: EmptyProject, pages: readonly string[]): string[] {
   const blocks = pages.flatMap((page) => [
@@ -62,7 +66,7 @@ function documentedPrograms(project: EmptyProject, pages: readonly string[]): st
   })
 }
 
-describe('tarballs in an empty project on Node 24', () => {
+describe('tarballs in an empty project', () => {
   const root = mkdtempSync(join(tmpdir(), 'ringledger-pack-'))
   let packed: Packed = { checkout: '', tarballs: [] }
   let nodes = ''
@@ -76,7 +80,7 @@ describe('tarballs in an empty project on Node 24', () => {
       nodes = fetchNodes()
     } catch (error) {
       if (NEEDS_EVERYTHING) throw error
-      offline = `no Node 24 and 20 from the npm registry: ${error}`
+      offline = `no Node.js from the npm registry: ${error}`
       return
     }
     project = newFolder('project')
@@ -94,7 +98,7 @@ describe('tarballs in an empty project on Node 24', () => {
     return packed.tarballs.find((path) => /^ringledger-\d/.test(basename(path))) ?? ''
   }
 
-  it('contain the engine, its dependencies and the ledger command', async () => {
+  it('contain what the manual offers', async () => {
     const names = packed.tarballs.map((path) =>
       basename(path).replace(/-\d+\.\d+\.\d+(-dev)?\.tgz$/, ''),
     )
@@ -104,51 +108,48 @@ describe('tarballs in an empty project on Node 24', () => {
       const files = stdout.trim().split('\n')
       assert.ok(files.includes('package/LICENSE'), `${tarball} has no LICENSE`)
       assert.ok(files.includes('package/README.md'), `${tarball} has no README.md`)
-      if (/hot-path|ringledger-\d/.test(tarball)) {
+      if (/ringledger-(\d|engine|ledger-cli)/.test(tarball)) {
         const modules = files.filter((file) => file.endsWith('.wasm')).map((file) => basename(file))
         for (const name of ['hot-path.wasm', 'packer.wasm']) {
           assert.ok(modules.includes(name), `${tarball} has no ${name}`)
         }
       }
+      const manifest = await runCommand('tar', ['-xzOf', tarball, 'package/package.json'])
+      assert.deepEqual(JSON.parse(manifest.stdout).engines, { node: '>=26.1' })
+      assert.doesNotMatch(manifest.stdout, /"private"|workspace:|catalog:/)
       const sources = files
         .filter((file) => !/^package\/examples\/([\w-]+\.ts|.*\.js)$/.test(file))
         .filter((file) => /(?<!\.d)\.ts$|\.test\.|testdata/.test(file))
-      assert.deepEqual(sources, [], `${tarball} has files that Node 24 cannot run`)
+      assert.deepEqual(sources, [], `${tarball} has files that Node.js cannot run`)
     }
   })
 
-  it('fetch the pinned Node.js once, and only on one that is too old', async (context) => {
+  it('reject an old Node.js in every command, and in the install of a clone', async (context) => {
     if (offline !== false) return context.skip(offline)
-    const version = (command: string, node: string) => project.type(command, ['--version'], node)
-    const script = join(project.directory, 'node_modules', 'ringledger', 'bin', 'mqadmin')
-    for (const command of [project.command('mqadmin'), script]) {
-      const { code, stderr } = await version(command, 'node-22')
-      assert.deepEqual(
-        [code, stderr, existsSync(join(root, 'cache', 'ringledger'))],
-        [0, '', false],
-      )
-    }
-    const first = await version(script, 'node-20')
-    assert.equal(first.code, 0, first.stderr)
-    const fetching = `is not 22.12 or newer: fetching ${process.versions.node} (once, into `
-    assert.ok(first.stderr.includes(fetching), first.stderr)
+    const installed = join(project.directory, 'node_modules', 'ringledger')
     for (const name of COMMANDS) {
-      const { code, stdout, stderr } = await version(project.command(name), 'node-20')
-      assert.deepEqual([code, stderr], [0, ''], name)
-      assert.match(stdout, /^\d+\.\d+\.\d+/)
+      const scripts = [installed, packed.checkout].map((folder) => join(folder, 'bin', name))
+      for (const command of [project.command(name), ...scripts]) {
+        await project.assertRejectsOldNodes(command, '--version')
+      }
     }
+    await project.assertRejectsOldNodes(join(packed.checkout, 'fast-try.sh'), 'start')
+    await project.assertRejectsOldNodes('node', join(packed.checkout, 'scripts/bootstrap.mjs'))
   })
 
-  it('are a library on every supported Node.js, and say so on an older one', async (context) => {
+  it('are a library on the oldest supported Node.js, and reject an older one', async (context) => {
     if (offline !== false) return context.skip(offline)
     const program = project.copy('test/pack/library.mjs')
-    for (const node of ['node-22', 'node-24', 'node-26']) {
-      const { code, stdout, stderr } = await project.type('node', [program], node)
-      assert.deepEqual([code, stderr], [0, ''], node)
-      assert.match(stdout, /^library: done on Node 2[246]\./)
+    const { code, stdout, stderr } = await project.type(
+      'node',
+      [program, await ports()],
+      OLDEST_NODE,
+    )
+    assert.deepEqual([code, stdout, stderr], [0, 'library: done on Node 26.1.0\n', ''])
+    for (const entry of ['', '/broker', '/client', '/messaging', '/server']) {
+      const old = await project.type('node', ['-e', `import('ringledger${entry}')`], 'node-26.0')
+      assert.match(old.stderr, new RegExp(`^Error: ${TOO_OLD}$`, 'm'))
     }
-    const old = await project.type('node', [program], 'node-20')
-    assert.match(old.stderr, /: RingLedger needs Node\.js 22\.12 or newer; this is 20\./)
   })
 
   it('work with the other package managers, and show them their libraries', async (context) => {
@@ -162,7 +163,7 @@ describe('tarballs in an empty project on Node 24', () => {
       const added = await folder.manage(add(ringledger()))
       assert.equal(added.code, 0, added.stdout + added.stderr)
       const program = folder.copy('test/pack/library.mjs')
-      const done = await folder.manage([...run, 'node', program])
+      const done = await folder.manage([...run, 'node', program, await ports()])
       assert.match(done.stdout, /^library: done/m, `${name}: ${done.stdout}${done.stderr}`)
       const { stdout, stderr } = await folder.manage([...run, 'ledger', '--version'])
       assert.match(stdout, /^\d+\.\d+\.\d+/m, `${name}: ${stdout}${stderr}`)
@@ -194,9 +195,12 @@ describe('tarballs in an empty project on Node 24', () => {
     const bundle = ['esbuild', program, '--bundle', '--platform=node', '--format=esm']
     const whole = await project.manage([...bundle, '--outfile=whole.mjs'])
     assert.equal(whole.code, 0, whole.stderr)
-    assert.match((await project.run('whole.mjs')).stderr, /esbuild --external:ringledger/)
+    assert.match(
+      (await project.run('whole.mjs', await ports())).stderr,
+      /esbuild --external:ringledger/,
+    )
     await project.manage([...bundle, '--external:ringledger', '--outfile=right.mjs'])
-    const { stdout, stderr } = await project.run('right.mjs')
+    const { stdout, stderr } = await project.run('right.mjs', await ports())
     assert.match(stdout, /^library: done/, stderr)
   })
 
@@ -230,16 +234,16 @@ describe('tarballs in an empty project on Node 24', () => {
     await useCluster(folder, (name) => [folder.command(name)], { nodes: 1 })
   })
 
-  it('the same from a global install, on Node 26.0', async (context) => {
+  it('the same from a global install', async (context) => {
     if (offline !== false) return context.skip(offline)
-    const folder = newFolder('global', 'node-26')
+    const folder = newFolder('global')
     await folder.install('--global', '--prefix', folder.directory, ringledger())
     await useCluster(folder, (name) => [join(folder.directory, 'bin', name)], { nodes: 1 })
   })
 
-  it('the same with npx alone, on Node 24.0', async (context) => {
+  it('the same with npx alone', async (context) => {
     if (offline !== false) return context.skip(offline)
-    const folder = newFolder('npx', 'node-24')
+    const folder = newFolder('npx')
     const npx = ['npx', '--yes', `--package=${ringledger()}`]
     // npx unpacks the package again each time. So the later commands are called where it put them.
     const found = await folder.type('npx', [...npx.slice(1), '--call', 'command -v ringledger'])
@@ -270,9 +274,9 @@ describe('tarballs in an empty project on Node 24', () => {
     it('run: a group of three members, a server and its client', async (context) => {
       if (offline !== false) return context.skip(offline)
       const consumer = project.copy('test/pack/consumer.ts')
-      const { code, stdout, stderr } = await project.run(consumer)
+      const { code, stdout, stderr } = await project.run(consumer, await ports())
       assert.deepEqual([code, stderr], [0, ''])
-      assert.match(stdout, /^consumer: done on Node 24\./)
+      assert.match(stdout, /^consumer: done/)
     })
 
     it('run in a CommonJS program, and as the documentation shows them', async (context) => {
@@ -303,7 +307,9 @@ describe('tarballs in an empty project on Node 24', () => {
 
     it('install the ledger command', async (context) => {
       if (offline !== false) return context.skip(offline)
-      const help = await project.run('node_modules/.bin/ledger', '--help')
+      const alone = 'node_modules/@ringledger/ledger-cli/dist/ledger-cli/bin/ledger.mjs'
+      await project.assertRejectsOldNodes('node', alone, '--help')
+      const help = await project.run(alone, '--help')
       assert.equal(help.code, 0, help.stderr)
       assert.match(help.stdout, /^Usage: ledger /)
     })

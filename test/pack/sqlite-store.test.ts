@@ -34,7 +34,7 @@ test('the SQLite example works with the installed package', async (context) => {
     const start = (replica: number) =>
       new Promise((listening) => {
         const args = ['sqlite-service.ts', `--replica=${replica}`, `--port=${port}`]
-        const command = join(nodes, 'node_modules/node/bin/node')
+        const command = process.execPath
         const logPath = join(root, `n${replica}.log`)
         const own = new OwnProcess({ command, args, cwd: project.directory, logPath }, listening)
         context.after(() => own.end('SIGKILL'))

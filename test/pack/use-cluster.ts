@@ -6,7 +6,14 @@ import { eventually } from '../harness/eventually.ts'
 import { freeBasePort, QUICK_START_OFFSETS } from '../support/ports.ts'
 import type { EmptyProject } from './empty-project.ts'
 
-export const COMMANDS = ['ringledger', 'mqnamesrv', 'mqbroker', 'mqadmin', 'ledger'] as const
+export const COMMANDS = [
+  'ringledger',
+  'mqnamesrv',
+  'mqbroker',
+  'mqadmin',
+  'mqshutdown',
+  'ledger',
+] as const
 
 /**
  * Starts the brokers, sends a message, kills the leader of three, sends another, and reads both.

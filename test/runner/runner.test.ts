@@ -76,10 +76,12 @@ test('the workflows run every suite, nightly and for a release', () => {
   }
 })
 
-test('the image has the Node.js that the tests run on', () => {
+test('the image has the major version of Node.js that the package requires', () => {
   const dockerfile = readFileSync(join(ROOT, 'deploy/docker/Dockerfile'), 'utf8')
   const bases = new Set(dockerfile.match(/(?<=^FROM )\S+/gm))
-  assert.deepEqual([...bases], [`node:${process.versions.node}-slim`])
+  const { engines } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'))
+  const majors = [...bases].map((base) => /^node:(\d+)\.\d+\.\d+-slim$/.exec(base)?.[1])
+  assert.deepEqual(majors, [/\d+/.exec(engines.node)[0]])
 })
 
 test('a change requires the suites of its paths, and a changed test file only its own', () => {

@@ -376,12 +376,6 @@ export const RELEASE_SUITES: readonly Suite[] = [
     except: REQUEST_CASES,
   },
   {
-    name: 'windows',
-    files: ['test/windows/'],
-    programs: [],
-    paths: ['bin/js', 'packages/base/src/platform.ts', 'packages/io/src/disk', 'test/windows'],
-  },
-  {
     name: 'bench',
     files: ['bench/'],
     programs: [],

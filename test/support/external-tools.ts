@@ -30,7 +30,6 @@ export type ExternalTool =
   | 'etcd'
   | 'weed'
   | 'minio'
-  | 'wine'
 
 /** Set by test/runner/run.ts: whatever a test needs must be there. */
 export const NEEDS_EVERYTHING: boolean = process.env.RINGLEDGER_TESTS_NEED === 'everything'
@@ -57,7 +56,6 @@ const HOW: Readonly<Record<ExternalTool, { args: string[]; install: string }>> =
   kubectl: { args: ['version', '--client'], install: "conda-forge's kubernetes-client" },
   'kube-apiserver': { args: ['--version'], install: "conda-forge's kubernetes-server" },
   'kube-proxy': { args: ['--version'], install: "conda-forge's kubernetes-node" },
-  wine: { args: ['--version'], install: 'wine and wine64' },
   etcd: { args: ['--version'], install: 'etcd' },
   weed: { args: ['version'], install: "conda-forge's seaweedfs" },
   minio: { args: ['--version'], install: "conda-forge's minio-server" },

@@ -1,7 +1,7 @@
-/**
- * Writes the thread's compile cache now, which makes the next start faster: a process that is
- * killed would lose it. Other runtimes lack the function, and an import of it would fail there.
- */
+/** A process that is killed would lose its compile cache, which makes the next start faster. */
+import { flushCompileCache } from 'node:module'
+
+/** Writes the thread's compile cache now. */
 export function saveCompileCache(): void {
-  process.getBuiltinModule('node:module').flushCompileCache?.()
+  flushCompileCache()
 }

@@ -1,5 +1,3 @@
-import './node-version.ts'
-
 export { assert, InvariantError, unreachable } from './assert.ts'
 export { firstNotBefore } from './binary-search.ts'
 export { type Clock, systemClock } from './clock.ts'

@@ -1,4 +1,4 @@
 #!/usr/bin/env node
-import { launch } from './launch.mjs'
+import { launch } from '../../../bin/js/launch.mjs'
 
-await launch(import.meta.url, 'src/commands/mqadmin.ts', 'mqadminMain')
+launch(import.meta.url, '../src/commands/mqadmin.ts', 'mqadminMain')

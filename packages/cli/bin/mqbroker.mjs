@@ -1,8 +1,7 @@
 #!/usr/bin/env node
-import { launch } from './launch.mjs'
+import { launch } from '../../../bin/js/launch.mjs'
 
-// Each read from disk occupies a thread of this pool. Earlier versions of Node.js may have started
-// it to load this file, and the variable would then overstate its size.
-if (Number.parseInt(process.versions.node, 10) >= 26) process.env.UV_THREADPOOL_SIZE ??= '36'
+// Each read from disk occupies a thread of this pool.
+if (!process.env.UV_THREADPOOL_SIZE) process.env.UV_THREADPOOL_SIZE = '36'
 
-await launch(import.meta.url, 'src/commands/mqbroker.ts', 'mqbrokerMain')
+launch(import.meta.url, '../src/commands/mqbroker.ts', 'mqbrokerMain')

@@ -4,8 +4,7 @@
  * to URL paths.
  */
 import { readdirSync, readFileSync } from 'node:fs'
-// Node.js 22.12 lacks `stripTypeScriptTypes`, which only a checkout calls.
-import * as nodeModule from 'node:module'
+import { stripTypeScriptTypes } from 'node:module'
 import { extname } from 'node:path'
 
 export interface PageFile {
@@ -108,7 +107,7 @@ function withoutTypes(text: string): string {
   const { emitWarning } = process
   process.emitWarning = () => {}
   try {
-    return nodeModule.stripTypeScriptTypes(text)
+    return stripTypeScriptTypes(text)
   } finally {
     process.emitWarning = emitWarning
   }

@@ -1,7 +1,4 @@
-/**
- * The public types, which are promised for ever. Invariant: this file imports only Node.js, because
- * its declarations are packed alone.
- */
+/** The public types. */
 import type { ConnectionOptions } from 'node:tls'
 
 export interface ClientOptions {

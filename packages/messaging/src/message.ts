@@ -191,7 +191,7 @@ export class Decoded<Value> implements Message<Value> {
     const isCompressed = (sysFlag & MessageSysFlag.COMPRESSED) !== 0
     const plain = isCompressed ? decompressBody(body, sysFlag, MAX_DECOMPRESSED_BYTES) : body
     if (plain === undefined) {
-      throw new Error('its compressed body is corrupt, above 64 MiB, or zstd before Node.js 22.15')
+      throw new Error('its compressed body is corrupt, or above 64 MiB')
     }
     this.id = idOf(stored)
     this.value = codec.decode(plain)

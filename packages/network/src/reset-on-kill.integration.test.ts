@@ -17,7 +17,7 @@ const SERVER = `
   await listener.listen()
   console.log(listener.port)
 `
-const hasFunction = process.platform === 'linux' && Number.parseFloat(process.versions.node) >= 26.1
+const hasFunction = process.platform === 'linux'
 
 async function connectTo(t: TestContext, mode: string) {
   const server = spawn(process.execPath, ['--input-type=module', '-e', SERVER, mode], {

@@ -4,9 +4,8 @@ import { IS_LINUX } from '../platform.ts'
 import { nodeWithoutSystemFunctions, systemFunction } from './system-function.ts'
 
 const SIGNATURE = { arguments: ['i32'], return: 'i32' }
-const CAN_CALL = process.platform === 'linux' && process.getBuiltinModule('node:ffi') !== undefined
 
-test('a function of the system can be called', { skip: !CAN_CALL && 'not in this Node.js' }, () => {
+test('a function of the system can be called', { skip: !IS_LINUX && 'needs Linux' }, () => {
   assert.equal(systemFunction('abs', SIGNATURE)?.(-3), 3)
 })
 

@@ -1,6 +1,6 @@
 /**
- * Calls functions of the system's C library that Node.js does not expose. This requires Node.js
- * 26.1, so every caller needs a fallback.
+ * Calls functions of the system's C library that Node.js does not expose. Only on Linux, so every
+ * caller needs a fallback.
  */
 import { IS_LINUX } from '../platform.ts'
 
@@ -20,15 +20,15 @@ interface Ffi {
   ): { readonly functions: Readonly<Record<string, SystemFunction>> }
 }
 
-/** Undefined where there is none, or where this Node.js cannot call it. */
+/** Undefined where there is none, or where Node.js is not permitted to call it. */
 export function systemFunction(name: string, signature: Signature): SystemFunction | undefined {
   if (!IS_LINUX) return undefined
   const { emitWarning } = process
   try {
     // Suppresses the experimental feature warning, which does not concern users.
     process.emitWarning = () => {}
-    const ffi = process.getBuiltinModule('node:ffi') as unknown as Ffi | undefined
-    return ffi?.dlopen(null, { [name]: signature }).functions[name]
+    const ffi = process.getBuiltinModule('node:ffi') as unknown as Ffi
+    return ffi.dlopen(null, { [name]: signature }).functions[name]
   } catch {
     return undefined
   } finally {

@@ -57,12 +57,9 @@ function readTask(directory: string): readonly [name: string, ticks: number] | u
   }
 }
 
-/** CPU time of the calling thread. Before Node.js 22.19 it is coarser, or that of the process. */
+/** CPU time of the calling thread. */
 export function ownThreadMs(): number {
-  const { threadCpuUsage } = process as Partial<NodeJS.Process>
-  const ticks = threadCpuUsage === undefined ? readTask('/proc/thread-self')?.[1] : undefined
-  if (ticks !== undefined) return (1_000 * ticks) / TICKS_PER_SECOND
-  const { user, system } = threadCpuUsage === undefined ? process.cpuUsage() : threadCpuUsage()
+  const { user, system } = process.threadCpuUsage()
   return (user + system) / 1_000
 }
 

@@ -54,9 +54,6 @@ async function start(configs: readonly BrokerConfig[], warnings: readonly string
   if (configs.some(({ settings }) => !isWitness(settings))) growHeapWithBuffers()
   const log = await openLog()
   sayRelease(log)
-  if (!('zstd' in process.versions)) {
-    log.info({}, 'gRPC consumers get zstd bodies decompressed only with Node.js 22.15 or newer')
-  }
   for (const line of [...warnings, ...configs.flatMap((config) => config.warnings)]) {
     logEvent(sinkOf(log), line, 'config.warning')
   }

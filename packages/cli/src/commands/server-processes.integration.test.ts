@@ -28,8 +28,8 @@ test('servers are found by the file that they run, and told apart by their confi
   assert.deepEqual(pids('/etc/mq/n2.conf'), [])
 })
 
-test('an old Node that forwards signals to a newer one gets none itself', () => {
-  const all = [running(10, `node ${BROKER}`), running(11, `/x/node ${BROKER}`, 10)]
+test('a wrapper that has started a server is no server', () => {
+  const all = [running(10, `sudo node ${BROKER}`), running(11, `/x/node ${BROKER}`, 10)]
   assert.deepEqual(
     serversIn(all, BROKER).map(({ pid }) => pid),
     [11],

@@ -10,7 +10,7 @@ import { type MachineProcess, recordedProcesses } from './process-records.ts'
 
 /**
  * The processes that run `program`. With `configFile`, only those that were started with it. A
- * launcher that only forwards signals to one of them is left out.
+ * wrapper that has started one of them, such as sudo, is left out.
  */
 export function serversIn(
   all: readonly MachineProcess[],

@@ -14,8 +14,7 @@ let thread: LedgerThread | undefined
 try {
   thread = new LedgerThread(data, (note: LedgerNote) => {
     port.postMessage(note)
-    // Deno's port has no `close`.
-    if (note.kind === 'closed') (port.close ?? port.unref).call(port)
+    if (note.kind === 'closed') port.close()
   })
   const started = thread
   port.on('message', (command: LedgerCommand) => started.onCommand(command))

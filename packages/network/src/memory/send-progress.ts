@@ -1,7 +1,7 @@
 /**
  * Tells a slow reader from a stalled one. Node.js reports a write only when all of it is done, and
- * the kernel accepts more only when a third of its buffer of several MiB is free. On Linux, from
- * Node.js 26.1, the kernel is therefore asked how many bytes the client has not acknowledged.
+ * the kernel accepts more only when a third of its buffer of several MiB is free. On Linux, the
+ * kernel is therefore asked how many bytes the client has not acknowledged.
  */
 import type { Socket } from 'node:net'
 import { systemFunction } from '@ringledger/base'

@@ -144,7 +144,7 @@ export class RelayEntrance {
 
   #hopFor(secure: TLSSocket | undefined): () => ConnectionOptions {
     const { server, client } = this.#options.tls as RelayTls
-    // Node.js 22.12, 24.0 and 26.0 call a resumed session without a certificate authorized.
+    // Some releases of Node.js call a resumed session without a certificate authorized.
     const isVerified =
       server.verifiesClients &&
       secure?.authorized === true &&

@@ -222,12 +222,11 @@ export function readPage(page: Buffer, at: number): Buffer {
 
 /** Returns the block's size, which exceeds that of `messages` by its header at most. */
 export function writeBlock(blocks: Buffer, blockAt: number, messages: Buffer): number {
-  // Node.js has zstd from 22.15 on.
-  const compressed = zlib.zstdCompressSync?.(messages, {
+  const compressed = zlib.zstdCompressSync(messages, {
     chunkSize: messages.length + 1024,
     params: { [zlib.constants.ZSTD_c_compressionLevel]: 1 },
   })
-  const isSmaller = compressed !== undefined && compressed.length < messages.length
+  const isSmaller = compressed.length < messages.length
   const payloadAt = blockAt + BLOCK_HEADER_BYTES
   const end = payloadAt + (isSmaller ? compressed : messages).copy(blocks, payloadAt)
   blocks.writeUInt8(isSmaller ? Codec.ZSTD : Codec.NONE, blockAt + 4)
@@ -243,9 +242,6 @@ export function readBlock(block: Buffer, blockAt: number): Buffer {
   }
   const payload = block.subarray(BLOCK_HEADER_BYTES)
   if (block[4] === Codec.NONE) return ownedCopy(payload)
-  if (zlib.zstdDecompressSync === undefined) {
-    throw new PackFormatError('is compressed with zstd, which needs Node.js 22.15 or newer')
-  }
   // An output that fills its chunk exactly would cost a second one.
   const chunkSize = block.readUInt32BE(5) + 64
   const messages = zlib.zstdDecompressSync(payload, { chunkSize })

@@ -57,7 +57,7 @@ function setUp(context, options = {}) {
     address = HOSTS[0],
     dryRun,
     fails,
-    node = 'v22.12.0',
+    nodeProblem = '',
     ...more
   } = {}) => {
     const [said, commands] = [[], []]
@@ -71,7 +71,7 @@ function setUp(context, options = {}) {
         isSuperuser: true,
         environment: { ...systemEnvironment(), hostName: 'here', addresses: [address] },
         run(words) {
-          if (words[0] === 'node') return { isOk: true, output: node }
+          if (words[0] === 'node') return { isOk: nodeProblem === '', output: nodeProblem }
           if (words[0] === 'id') return { isOk: false, output: '' }
           commands.push(words)
           return { isOk: words[0] !== fails, output: `output of ${words[0]}` }
@@ -174,7 +174,7 @@ test('what cannot work is rejected before the first step', async (context) => {
     [{ folder: 'package' }, /has no files for this host/],
     [{ folder: '.' }, /is the key of a CA/],
     [{ address: '10.0.0.99' }, /are for 10.0.0.11, .* this host is here with 10.0.0.99/],
-    [{ node: 'v22.11.9' }, /Node.js 22.12 or newer .* found v22.11.9/],
+    [{ nodeProblem: 'it is too old' }, /Node.js in \/usr\/bin .*: it is too old/],
     [{}, /does not run systemd/, ({ at }) => rmSync(at('root/run'), { recursive: true })],
     [{}, /not an unpacked tarball/, ({ at }) => write(at('package/pnpm-lock.yaml'), '')],
     [

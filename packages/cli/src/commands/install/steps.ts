@@ -21,7 +21,7 @@ import type { InstallHost } from './host.ts'
 import { BROKER_UNIT, isLocalRelay, type Roles, rolesOf, unitsOf } from './services.ts'
 
 export const USER = 'ringledger'
-const OLDEST_NODE = [22, 12] as const
+const NODE_CHECK = 'bin/js/check-node.mjs'
 const CERTIFICATE = new RegExp(`^(${TLS_FOLDER}/(?:server|client|peer))\\.(?:pem|key)$`)
 const AUTHORITIES = [`${TLS_FOLDER}/ca.pem`, `${TLS_FOLDER}/peer-ca.pem`]
 
@@ -141,14 +141,8 @@ function checkSystem(host: InstallHost): void {
       'this host does not run systemd: start mqnamesrv and mqbroker with -c FILE as a dedicated user',
     )
   }
-  const { isOk, output } = host.run(['node', '--version'])
-  const [major = 0, minor = 0] = isOk ? (output.match(/\d+/g) ?? []).map(Number) : []
-  const [oldestMajor, oldestMinor] = OLDEST_NODE
-  if (major > oldestMajor || (major === oldestMajor && minor >= oldestMinor)) return
-  const found = isOk ? output : 'none'
-  reject(
-    `the units need Node.js ${OLDEST_NODE.join('.')} or newer in /usr/bin or /usr/local/bin; found ${found}`,
-  )
+  const { isOk, output } = host.run(['node', join(host.packageDirectory, NODE_CHECK)])
+  if (!isOk) reject(`the units cannot use a Node.js in /usr/bin or /usr/local/bin: ${output}`)
 }
 
 function packageSteps(host: InstallHost): Step[] {

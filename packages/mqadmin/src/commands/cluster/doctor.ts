@@ -13,7 +13,6 @@ import type { Check, ClusterFacts, Finding } from '../../doctor/facts/facts.ts'
 import { responds } from '../../doctor/facts/group-state.ts'
 import { uncheckedHints } from '../../doctor/facts/unchecked.ts'
 import { aliasHint } from '../../doctor/servers/alias-hint.ts'
-import { nodeHint } from '../../doctor/servers/node-hint.ts'
 import { relayHint } from '../../doctor/servers/relay-hint.ts'
 import { findReservesInUse, roundTripHint } from '../../doctor/servers/replica-findings.ts'
 import { findStandbyProblems, siteHints } from '../../doctor/servers/standby-findings.ts'
@@ -92,8 +91,7 @@ async function check(
         roundTripHint(facts) +
         missedHint(facts) +
         unsubscribedHint(facts) +
-        quotaHint(facts) +
-        nodeHint(facts),
+        quotaHint(facts),
       unchecked: uncheckedHints(facts),
       tolerated: [...findReservesInUse(facts), ...findStandbyProblems(facts)],
       summary: responding === 1 ? '1 broker responds' : `${responding} brokers respond`,

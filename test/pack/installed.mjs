@@ -1,16 +1,14 @@
 /**
- * What a developer does with the package. It runs in a project that has installed nothing else:
- * under Wine in the suite `windows`, and on Windows and macOS in the workflows. The argument is a
- * free base port.
+ * What a developer does with the package. It runs in a project that has installed nothing else: on
+ * Windows and macOS in the workflows, and on Linux in tarball.test.ts. The argument is a free base
+ * port.
  */
 import assert from 'node:assert/strict'
 import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
-import { get } from 'node:http'
 import { resolve } from 'node:path'
 import { createInterface } from 'node:readline'
-import { text } from 'node:stream/consumers'
 import { test } from 'node:test'
 import { promisify } from 'node:util'
 import { openLedger } from 'ringledger'
@@ -51,9 +49,7 @@ test('a killed broker keeps topics of any name, and deletes one after a read', a
   await dev.exited
   broker = await startBroker({ directory: 'dev' })
   context.after(() => broker.close())
-  // Under Wine 8, `fetch` cannot connect to any server.
-  const [page] = await once(get(broker.consoleUrl, { agent: false }), 'response')
-  assert.match(await text(page), /<html/)
+  assert.match(await (await fetch(broker.consoleUrl)).text(), /<html/)
   for (const topic of topics) {
     const consumed = await admin(`consumeMessage -t ${topic}`)
     assert.deepEqual(consumed.match(/to-[\w|]+/g), [`to-${topic}`])
