@@ -7,7 +7,13 @@
 import { goExample, JAVA_EXAMPLES, java4Example, javaExample } from './examples/client-examples.ts'
 import { GRPC_CLIENTS } from './harness/grpc-clients.ts'
 import { grpcClient, jarsOf, liteClient } from './harness/proxy.ts'
-import { LAST_RELEASE, lacksRelease, RELEASES, releasedCheckout } from './harness/released.ts'
+import {
+  FORMAT_2_RELEASE,
+  LAST_RELEASE,
+  lacksRelease,
+  RELEASES,
+  releasedCheckout,
+} from './harness/released.ts'
 import {
   goClient,
   h2spec,
@@ -43,7 +49,7 @@ function fetchFew(): void {
 }
 
 function fetchForGate(): void {
-  fetchRelease(LAST_RELEASE)
+  for (const commit of [LAST_RELEASE, FORMAT_2_RELEASE]) fetchRelease(commit)
   quietly(fetchNodes)
   if (hasGo) for (const fetch of [goClient, checkerProgram]) quietly(fetch)
   if (!hasJava) return

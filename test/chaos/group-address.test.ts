@@ -5,7 +5,7 @@
  */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
-import { readdirSync, readFileSync, utimesSync, writeFileSync } from 'node:fs'
+import { readdirSync, utimesSync } from 'node:fs'
 import { connect } from 'node:net'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
@@ -24,10 +24,8 @@ import { eventually } from '../harness/eventually.ts'
 import { startLoadBalancer } from '../harness/load-balancer.ts'
 import { mqadminAt } from '../harness/mqadmin.ts'
 import { ask, routeOf, runtimeInfo } from '../harness/name-server.ts'
-import { lacksRelease, NO_IDENTITY_RELEASE, releasedCheckout } from '../harness/released.ts'
 import { KEYED_QUEUES, KeyedLoad } from '../load/keyed-load.ts'
 import { loadBody, sendRequest } from '../load/load-message.ts'
-import { ROOT } from '../support/run-command.ts'
 
 const SEED = Number(process.env.SEED ?? Math.floor(Math.random() * 2 ** 31))
 const ROUNDS = Number(process.env.ROUNDS ?? 4)
@@ -48,6 +46,7 @@ const SETTINGS = {
   maxHashSlotNum: '500',
   maxIndexNum: '2000',
   fileReservedTime: '1',
+  cleanFileForciblyEnable: 'true',
   cleanResourceInterval: '300',
 }
 
@@ -217,36 +216,4 @@ test('paused replicas block neither the group address nor the clients of the oth
   assert.equal((await failure)[0].code, 'ECONNRESET')
   for (const id of [other, leader]) await cluster.kill(id, 'SIGCONT')
   await hasRoute(cluster, whole)
-})
-
-test('routes name the group address once the last replica of 3057885 is upgraded', {
-  skip: lacksRelease(NO_IDENTITY_RELEASE),
-}, async (t) => {
-  let upgrade: (() => void) | undefined
-  const cluster = await start(t, {
-    groupAddress: 'shared',
-    settings: { preferredLeaderId: 'n0' },
-    checkout: (id) =>
-      id === 'n0' && upgrade !== undefined ? releasedCheckout(NO_IDENTITY_RELEASE) : ROOT,
-    prepare: (id, store) => {
-      if (id !== 'n0') return
-      const text = readFileSync(`${store}.conf`, 'utf8')
-      writeFileSync(`${store}.conf`, text.replace(/^groupAddress=.*$/m, ''))
-      upgrade = () => {
-        writeFileSync(`${store}.conf`, text)
-        upgrade = undefined
-      }
-    },
-  })
-  await cluster.leads('n0')
-  await cluster.createTopic(TOPIC, KEYED_QUEUES)
-  await hasRoute(cluster, { 0: cluster.addressOf('n0'), ...ownAddresses(cluster, ['n1', 'n2']) })
-  const { nameServer, groupAddress: address } = cluster
-  const load = new KeyedLoad({ nameServer, address, topic: TOPIC }, GROUP)
-  t.after(() => load.end())
-  await load.progress(SOME)
-  upgrade?.()
-  await lose(cluster, load, 'n0', 'SIGTERM')
-  await hasRoute(cluster, { 0: cluster.groupAddress, ...ownAddresses(cluster, cluster.ids) })
-  await load.verify()
 })

@@ -20,7 +20,7 @@ import { type Requester, withClient } from '../harness/queue-reads.ts'
 import { sendRequest } from '../load/load-message.ts'
 import { catchesUp, messagesIn, queueEnds, readTopic } from '../load/read-topic.ts'
 import { QUEUES } from '../load/record.ts'
-import { transferLeadership } from '../upgrade/rolling-upgrade.ts'
+import { transferLeadership } from '../upgrade/transfer-leadership.ts'
 
 const MIB = 1024 * 1024
 const GROUP = 'G'
@@ -252,7 +252,7 @@ export class Workload {
     await this.#ask({ code: RequestCode.GET_CONSUMED_POSITION })
     const ext = { brokerName: this.#cluster.name, position: '0' }
     await everywhere({ code: RequestCode.DELETE_CONSUMED_COMMITLOG, ext })
-    const body = Buffer.from('fileReservedTime=0')
+    const body = Buffer.from('fileReservedTime=0\ncleanFileForciblyEnable=true')
     await everywhere({ code: RequestCode.UPDATE_BROKER_CONFIG, body })
     await until('the deletion of old files', async () => {
       await everywhere({ code: RequestCode.DELETE_EXPIRED_COMMITLOG })

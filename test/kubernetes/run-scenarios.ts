@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { NO_BUCKET_RELEASE, releasedCheckout } from '../harness/released.ts'
+import { releasedCheckout } from '../harness/released.ts'
 import { ROOT } from '../support/run-command.ts'
 import { Cluster } from './cluster.ts'
 import { Release } from './release.ts'
@@ -24,7 +24,7 @@ export async function runScenarios(
   const release = new Release(cluster)
   let isGood = false
   try {
-    const released = names.includes('upgrade') ? imageOf(releasedCheckout(NO_BUCKET_RELEASE)) : {}
+    const released = names.includes('upgrade') ? imageOf(releasedCheckout()) : {}
     await cluster.start({ ...released, ...imageOf(ROOT) })
     await (SCENARIOS[names[0] ?? '']?.install ?? installChart)(release)
     console.log(`${new Date().toISOString()} installed`)

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { commandsOf } from '../deploy/page.ts'
-import { NO_BUCKET_RELEASE, releasedCheckout } from '../harness/released.ts'
+import { releasedCheckout } from '../harness/released.ts'
 import { ROOT } from '../support/run-command.ts'
 import type { Resource } from './api.ts'
 import type { Release } from './release.ts'
@@ -175,17 +175,12 @@ async function lostMajority(release: Release, third = 'ringledger-2'): Promise<v
   })
 }
 
-/** By the manual of 0.2.0, with its manifest and its `configure`. */
-async function installOlderRelease(release: Release): Promise<void> {
-  const checkout = releasedCheckout(NO_BUCKET_RELEASE)
+/** By its own manual, with its manifest and its `configure`. */
+async function installLastRelease(release: Release): Promise<void> {
+  const checkout = releasedCheckout()
   const page = readFileSync(join(checkout, 'docs/operate/containers.md'), 'utf8')
   const [commands = ''] = /^bin\/ringledger configure.*?(?=```)/ms.exec(page) ?? []
-  // With authentication, 0.2.0 does not start on a volume that belongs to root.
-  const open = commands.replace('--dir', '--open --dir')
-  await release.cluster.sh(open.replace(/^bin\/|docs\//gm, `${checkout}/$&`))
-  await release.settled()
-  await release.admin('mqadmin doctor --wait 240; mqadmin updateTopic -c DefaultCluster -t orders')
-  await release.startTraffic({ secret: 'unchecked' })
+  await installBy(release, commands.replace(/^bin\/|deploy\//gm, `${checkout}/$&`))
 }
 
 async function upgrade(release: Release): Promise<void> {
@@ -198,8 +193,12 @@ async function upgrade(release: Release): Promise<void> {
   assert.deepEqual([await release.uids('pvc'), await release.uids(SERVERS)], [claims, pods])
 }
 
-async function installManifest(release: Release): Promise<void> {
-  await release.cluster.sh(commandsOf('containers.md', 'Kubernetes')[0] ?? '')
+function installManifest(release: Release): Promise<void> {
+  return installBy(release, commandsOf('containers.md', 'Kubernetes')[0] ?? '')
+}
+
+async function installBy(release: Release, commands: string): Promise<void> {
+  await release.cluster.sh(commands)
   await release.settled()
   await release.admin('mqadmin doctor --wait 240; mqadmin updateTopic -c DefaultCluster -t orders')
   const secret = (await release.admin('echo $ROCKETMQ_SECRET_KEY')).trim()
@@ -260,7 +259,7 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
   replicas: { run: replicas },
   'broker-group': { run: brokerGroup },
   witness: { install: installChart, run: witness },
-  upgrade: { install: installOlderRelease, run: upgrade },
+  upgrade: { install: installLastRelease, run: upgrade },
   'manifest-replicas': { install: installManifest, run: manifestReplicas },
   'manifest-restore': { install: installManifest, run: manifestRestore },
   'external-tls': { install: installExternal, run: rollingUpdate },

@@ -18,19 +18,16 @@ import { BROKER_NAME, CLUSTER_NAME, Cluster } from '../harness/cluster.ts'
 import { eventually } from '../harness/eventually.ts'
 import { runMqadmin, signedBy } from '../harness/mqadmin.ts'
 import { pullRequest } from '../harness/pull-request.ts'
-import { lacksRelease, releasedCheckout } from '../harness/released.ts'
-import { ROOT } from '../support/run-command.ts'
 import { ADMIN, Operator, SETTINGS, until } from './operator.ts'
 import { namesIn, QUEUE, sendRequest } from './shop.ts'
 
-const BUCKET_FORMAT_1_RELEASE = 'd207757'
 const FILLER = 'Filler'
 
 class Site {
   readonly directory = mkdtempSync(join(tmpdir(), 'remedies-'))
   readonly prefix = join(this.directory, 'backups/mq')
 
-  async start(context, checkout = () => ROOT) {
+  async start(context) {
     mkdirSync(join(this.directory, 'backups'))
     const settings = {
       ...SETTINGS,
@@ -40,7 +37,7 @@ class Site {
       backupIntervalMs: '100',
       mappedFileSizeCommitLog: String(256 * 1024),
     }
-    this.cluster = await Cluster.start({ nodes: 1, settings, checkout })
+    this.cluster = await Cluster.start({ nodes: 1, settings })
     context.after(async () => {
       if (!context.passed) process.stderr.write(this.cluster.logs())
       await this.cluster.stop()
@@ -191,18 +188,3 @@ async function rolledBackDisks(site) {
   })
   await site.assertHealthy('a', 'b', 'c', 'd', 'e1', 'e2', 'f', 'g')
 }
-
-test('a bucket of 0.3.0 is restored, and its history is read and continued', {
-  skip: lacksRelease(BUCKET_FORMAT_1_RELEASE),
-}, async (t) => {
-  let root = releasedCheckout(BUCKET_FORMAT_1_RELEASE)
-  const site = await new Site().start(t, () => root)
-  await site.pack('a', 'b')
-  await site.operator.ask(sendRequest('local'))
-  await site.cluster.kill('n0', 'SIGTERM')
-  root = ROOT
-  const { code, stderr } = await site.operator.restore('n0', 's3://backups/mq', '--replace')
-  assert.equal(code, 0, stderr)
-  await site.operator.startAll()
-  await site.assertHealthy('a', 'b', 'local', 'new')
-})

@@ -7,6 +7,7 @@ import assert from 'node:assert/strict'
 import { createHash } from 'node:crypto'
 import { RemotingClient, type RequestInit } from '@ringledger/network'
 import {
+  type Credentials,
   decodeMessage,
   msgTotalSize,
   PHYSICAL_OFFSET_AT,
@@ -16,6 +17,7 @@ import {
   type RemotingCommand,
   RequestCode,
   ResponseCode,
+  signed,
 } from '@ringledger/protocol'
 import { pullRequest } from '../harness/pull-request.ts'
 
@@ -56,18 +58,24 @@ export type BrokerContent = ReadonlyMap<string, QueueContent>
 export class ContentReader {
   readonly #client: RemotingClient
   readonly #address: string
+  readonly #credentials: Credentials | undefined
 
-  private constructor(client: RemotingClient, address: string) {
+  private constructor(client: RemotingClient, address: string, credentials?: Credentials) {
+    this.#credentials = credentials
     this.#client = client
     this.#address = address
   }
 
   /** Runs `use` with a connection to the broker. */
-  static async at<T>(address: string, use: (reader: ContentReader) => Promise<T>): Promise<T> {
+  static async at<T>(
+    address: string,
+    use: (reader: ContentReader) => Promise<T>,
+    credentials?: Credentials,
+  ): Promise<T> {
     const client = new RemotingClient()
     await client.connect(address)
     try {
-      return await use(new ContentReader(client, address))
+      return await use(new ContentReader(client, address, credentials))
     } finally {
       await client.close()
     }
@@ -166,7 +174,7 @@ export class ContentReader {
   }
 
   #request(request: RequestInit): Promise<RemotingCommand> {
-    return this.#client.request(request, TIMEOUT_MS)
+    return this.#client.request(signed(request, this.#credentials), TIMEOUT_MS)
   }
 
   async #ask(request: RequestInit): Promise<RemotingCommand> {

@@ -1,5 +1,5 @@
 /**
- * Earlier releases open a store of this version, however the broker ended. There is one replica,
+ * The last release opens a store of this version, however the broker ended. There is one replica,
  * so no peer can repair what the store lacks.
  */
 import assert from 'node:assert/strict'
@@ -7,13 +7,7 @@ import { describe, test } from 'node:test'
 import { RequestCode } from '@ringledger/protocol'
 import { Cluster } from '../harness/cluster.ts'
 import { ask, topicRequest } from '../harness/name-server.ts'
-import {
-  LAST_RELEASE,
-  lacksRelease,
-  NO_POPS_RECORD_RELEASE,
-  NO_ROSTER_RELEASE,
-  releasedCheckout,
-} from '../harness/released.ts'
+import { lacksRelease, releasedCheckout } from '../harness/released.ts'
 import { sendRequest } from '../load/load-message.ts'
 import { messagesIn, readTopic } from '../load/read-topic.ts'
 import { QUEUES } from '../load/record.ts'
@@ -113,25 +107,9 @@ const CASES = [true, false].flatMap((deletes) =>
 )
 
 describe('the last release has all messages, keys and offsets', { skip: lacksRelease() }, () => {
-  testDowngradesTo(LAST_RELEASE)
-})
-
-describe('0.5.0 has all messages, keys and offsets', {
-  skip: lacksRelease(NO_ROSTER_RELEASE),
-}, () => {
-  testDowngradesTo(NO_ROSTER_RELEASE)
-})
-
-describe('0.4.0 has all messages, keys and offsets', {
-  skip: lacksRelease(NO_POPS_RECORD_RELEASE),
-}, () => {
-  testDowngradesTo(NO_POPS_RECORD_RELEASE)
-})
-
-function testDowngradesTo(release: string): void {
   for (const { signal, deletes } of CASES) {
     test(`after ${signal}${deletes ? ', right after deletions of topics' : ''}`, async (context) => {
-      const released = releasedCheckout(release)
+      const released = releasedCheckout()
       let checkout = ROOT
       const cluster = await Cluster.start({
         nodes: 1,
@@ -165,4 +143,4 @@ function testDowngradesTo(release: string): void {
       await restartAs(ROOT)
     })
   }
-}
+})

@@ -6,10 +6,9 @@ import { Cluster } from '../harness/cluster.ts'
 import { eventually } from '../harness/eventually.ts'
 import { ask } from '../harness/name-server.ts'
 import { pullRequest } from '../harness/pull-request.ts'
-import { lacksRelease, releasedCheckout } from '../harness/released.ts'
+import { FORMAT_2_RELEASE, lacksRelease, releasedCheckout } from '../harness/released.ts'
 import { ROOT } from '../support/run-command.ts'
 
-const FORMAT_2_RELEASE = '6b00491'
 /** The retry topic of `shop` on `order`, of `shop_order`, and so of both in that release. */
 const SHARED = '%RETRY%shop_order'
 

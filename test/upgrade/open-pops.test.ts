@@ -1,11 +1,11 @@
-/** Brokers that skip the `pops` record take over a store with open pops, and lose none of them. */
+/** The last release and Apache's broker take over a store with open pops, and lose none of them. */
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { Cluster } from '../harness/cluster.ts'
 import { mqadmin } from '../harness/mqadmin.ts'
-import { lacksRelease, NO_POPS_RECORD_RELEASE, releasedCheckout } from '../harness/released.ts'
+import { lacksRelease, releasedCheckout } from '../harness/released.ts'
 import { missingTools } from '../support/external-tools.ts'
 import { ROOT } from '../support/run-command.ts'
 import { ApacheBroker } from './apache-broker.ts'
@@ -22,10 +22,10 @@ async function assertHasPopsRecord(cluster: Cluster): Promise<void> {
   assert.ok(records.some(({ properties }) => properties.get('TAGS') === 'pops'))
 }
 
-test('0.4.0 repeats no pop after a clean stop, and loses none after a kill', {
-  skip: lacksRelease(NO_POPS_RECORD_RELEASE),
+test('the last release neither repeats nor loses a pop, after a clean stop or a kill', {
+  skip: lacksRelease(),
 }, async (t) => {
-  const older = releasedCheckout(NO_POPS_RECORD_RELEASE)
+  const older = releasedCheckout()
   let checkout = ROOT
   const cluster = await Cluster.start({ nodes: 1, checkout: () => checkout })
   t.after(() => cluster.stop())
@@ -44,11 +44,11 @@ test('0.4.0 repeats no pop after a clean stop, and loses none after a kill', {
   await pops.leaveOne()
   await pops.giveBack()
   await pops.assertReturned()
-  assert.deepEqual(pops.repeated, [])
 
   await pops.leaveOne(10_000)
   await change('SIGKILL', older)
   await pops.assertReturned()
+  assert.deepEqual(pops.repeated, [])
 })
 
 test("after a rollback, Apache's broker delivers the messages of open pops", {

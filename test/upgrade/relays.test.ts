@@ -1,4 +1,4 @@
-/** Relays and replicas of 0.6.0, which know no group id in a hello, together with the new ones. */
+/** Relays and replicas of the last release work together with those of this one. */
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { test } from 'node:test'
@@ -9,20 +9,11 @@ import { OwnProcess } from '../harness/line-process.ts'
 import { ask } from '../harness/name-server.ts'
 import { programPath } from '../harness/programs.ts'
 import { startLocalRelay, startRelay } from '../harness/relay.ts'
-import { lacksRelease, NO_LOCAL_RELAY_RELEASE, releasedCheckout } from '../harness/released.ts'
+import { lacksRelease, releasedCheckout } from '../harness/released.ts'
 import { sendRequest } from '../load/load-message.ts'
 import { ROOT } from '../support/run-command.ts'
 
-const skip = lacksRelease(NO_LOCAL_RELAY_RELEASE)
-const released = () => releasedCheckout(NO_LOCAL_RELAY_RELEASE)
 const ROUTE = { code: RequestCode.GET_ROUTEINFO_BY_TOPIC, ext: { topic: 'T' } }
-
-async function clusterOf(t, options) {
-  const cluster = await Cluster.start({ nodes: 1, settings: STEADY_LEADER, ...options })
-  t.after(() => cluster.stop())
-  await cluster.createTopic('T')
-  return cluster
-}
 
 function sendTo(address) {
   const send = () => ask(address, sendRequest('T', 0, Buffer.from('m')))
@@ -43,41 +34,37 @@ async function sendThrough({ nameServer }, cluster) {
 }
 
 test('old and new relays keep their clients through an upgrade and a downgrade', {
-  skip,
+  skip: lacksRelease(),
 }, async (t) => {
-  let checkout = released()
-  const cluster = await clusterOf(t, { groupAddress: 'balanced', checkout: () => checkout })
+  let checkout = releasedCheckout()
+  const cluster = await Cluster.start({
+    nodes: 1,
+    settings: STEADY_LEADER,
+    groupAddress: 'balanced',
+    checkout: () => checkout,
+  })
+  t.after(() => cluster.stop())
+  await cluster.createTopic('T')
   const group = ['-n', cluster.nameServer, '-b', cluster.name, '--listen', cluster.groupAddress]
   const old = new OwnProcess({
     command: process.execPath,
-    args: [programPath('quick-start', released()), 'relay', ...group],
+    args: [programPath('quick-start', releasedCheckout()), 'relay', ...group],
     logPath: join(cluster.directory, 'logs', 'old-relay.log'),
   })
   const local = await startLocalRelay(cluster)
-  assert.equal((await sendThrough(local, cluster)).groupId, '')
-  for (checkout of [ROOT, released()]) {
+  // The relay binds the port only once a name server lists the replica.
+  const boundGroupId = () => {
+    const look = async () => (await sendThrough(local, cluster)).groupId || undefined
+    return eventually(look, { what: 'the group id' })
+  }
+  const groupId = await boundGroupId()
+  for (checkout of [ROOT, releasedCheckout()]) {
     await cluster.kill('n0', 'SIGTERM')
     await cluster.restart('n0')
     await sendTo(cluster.groupAddress)
-    // The relay binds the port only once a name server lists the replica again.
-    const groupId = async () => (await sendThrough(local, cluster)).groupId || undefined
-    await eventually(groupId, { what: 'the group id' })
+    assert.equal(await boundGroupId(), groupId)
   }
   await old.end('SIGTERM')
   await startRelay(cluster)
   await sendTo(cluster.groupAddress)
-})
-
-test('without a group address, an old replica is reached directly until its upgrade', {
-  skip,
-}, async (t) => {
-  let checkout = released()
-  const cluster = await clusterOf(t, { checkout: () => checkout })
-  const local = await startLocalRelay(cluster)
-  const master = await eventually(() => masterAt(local.nameServer), { what: 'a route' })
-  assert.equal(master, cluster.addressOf('n0'))
-  checkout = ROOT
-  await cluster.kill('n0', 'SIGTERM')
-  await cluster.restart('n0')
-  assert.equal((await sendThrough(local, cluster)).leader, cluster.addressOf('n0'))
 })

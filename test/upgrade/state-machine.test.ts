@@ -1,4 +1,4 @@
-/** A Raft group of state machines moves from earlier releases to this one, one replica at a time. */
+/** A Raft group of state machines moves from the last release to this one, one replica at a time. */
 import assert from 'node:assert/strict'
 import { rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
@@ -7,14 +7,12 @@ import { openSqliteStore } from '../../examples/sqlite-store.ts'
 import { lacksRelease, releasedCheckout } from '../harness/released.ts'
 import { growUntilTrimmed, leaderFirst, scene, streams, until } from '../support/machine-scene.ts'
 
-/** 0.5.0, the last release without sessions and streams. */
-const RELEASE = '1a04dee4'
 const IDS = ['n0', 'n1', 'n2']
 
 test('state machines of both releases replicate, and exchange snapshots', {
-  skip: lacksRelease(RELEASE),
+  skip: lacksRelease(),
 }, async (t) => {
-  const old = await import(join(releasedCheckout(RELEASE), 'packages/engine/src/index.ts'))
+  const old = await import(join(releasedCheckout(), 'packages/engine/src/index.ts'))
   const { open, fileOf, lines } = await scene(t, 3)
   const all = await Promise.all(IDS.map((selfId) => open({ selfId }, {}, old.openStateMachine)))
   const restart = async (at: number, { isOld = false, isWiped = false, ...more }) => {
@@ -47,26 +45,17 @@ test('state machines of both releases replicate, and exchange snapshots', {
   assert.match(lines.join(), /restored the snapshot of n1/)
   await growOn(1)
   await restart(1, { isOld: true })
-  await growOn(2)
-
-  await restart(0, { forwardProposals: true, proposalTimeoutMs: 3_000 })
-  await assert.rejects(all[0].propose(1), {
-    mayCommit: false,
-    message: /n1 has not confirmed that it supports forwardProposals: start or upgrade it/,
-  })
   const total = await growOn(2)
-  for (const at of [1, 2]) await restart(at, { forwardProposals: true, proposalTimeoutMs: 600_000 })
+  for (const at of [0, 1, 2])
+    await restart(at, { forwardProposals: true, proposalTimeoutMs: 600_000 })
   assert.deepEqual([await all[1].propose(1), await all[2].propose(1)], [total + 1, total + 2])
   assert.doesNotMatch(lines.join('\n'), /halted|malformed|ignored/)
 })
 
-/** 0.6.0, whose checkpoints have no id, and whose leader responds to a probe at once. */
-const SESSIONS_RELEASE = '50d6081c'
-
-test('SQLite stores of 0.6.0 are upgraded one at a time, and apply each proposal once', {
-  skip: lacksRelease(SESSIONS_RELEASE),
+test('SQLite stores of the last release are upgraded one at a time, and apply each proposal once', {
+  skip: lacksRelease(),
 }, async (t) => {
-  const old = await import(join(releasedCheckout(SESSIONS_RELEASE), 'examples/sqlite-store.ts'))
+  const old = await import(join(releasedCheckout(), 'examples/sqlite-store.ts'))
   const { options, opened, fileOf, lines } = await scene(t, 3)
   const start = async (selfId: string, open) => {
     const store = await open({ ...options, selfId, proposalTimeoutMs: 600_000 })
