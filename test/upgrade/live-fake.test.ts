@@ -22,6 +22,7 @@ const OPTIONS = {
   ...({ source: 'fake', version: '5.5.0', slaves: 0 } as const),
   ...{ logBytes: 2 * MEBIBYTE, fileBytes: MEBIBYTE, refreshMs: 250, isPatient: true },
 }
+const APACHES = { flushDiskType: 'ASYNC_FLUSH', cleanFileForciblyEnable: 'true' }
 const BLOCKING = { enableLmq: 'true', enableControllerMode: 'true' }
 const SEED = Number(process.env.SEED ?? Math.floor(Math.random() * 1e9))
 
@@ -30,10 +31,25 @@ function removeMigrationPort({ cluster }: Scene, id: string): void {
   writeFileSync(path, readFileSync(path, 'utf8').replace(/^migrationPort=.*\n/m, ''))
 }
 
+/** Of the keys of `APACHES`, in a file or in a broker's report. */
+const valuesIn = (text) =>
+  Object.keys(APACHES).map((key) => new RegExp(`^${key}=(.*)`, 'm').exec(text)?.[1])
+const valuesInFile = ({ cluster }, id) =>
+  valuesIn(readFileSync(join(cluster.directory, `${id}.conf`), 'utf8'))
+
 const stopFor = (problem) => new RegExp(`STOP {2}\\w+(, \\w+)*: ${problem}`)
 
+async function passesDryRun(scene: Scene): Promise<void> {
+  const dry = await scene.migrate('--dry-run')
+  assert.equal(dry.code, 0, dry.output)
+  assert.match(dry.output, /^Duration +about/m)
+  assert.match(dry.output, /^note {2}n0, n1, n2: the migration sets flushDiskType=SYNC_FLUSH/m)
+  assert.deepEqual(valuesInFile(scene, 'n0'), Object.values(APACHES))
+  assert.equal((await scene.status('n0')).phase, 'empty')
+}
+
 test('a migration that must not switch leaves the old master as it was', async (context) => {
-  await Scene.play(OPTIONS, async (scene) => {
+  await Scene.play({ ...OPTIONS, settings: APACHES }, async (scene) => {
     const { cluster } = scene
     const old = scene.old as FakeGroup
     const { master } = old
@@ -49,17 +65,14 @@ test('a migration that must not switch leaves the old master as it was', async (
       assert.match(output, stopFor('the master still has messages from before controller mode'))
       for (const key of Object.keys(BLOCKING)) delete master.settings[key]
       Object.assign(master.settings, ownSettings)
-      const dry = await scene.migrate('--dry-run')
-      assert.equal(dry.code, 0, dry.output)
-      assert.match(dry.output, /^Duration +about/m)
-      assert.equal((await scene.status('n0')).phase, 'empty')
+      await passesDryRun(scene)
       assert.deepEqual(master.settings, ownSettings)
     })
 
     await context.test('a hold that lasts too long is reverted', async () => {
       const reverting = Promise.withResolvers<void>()
       old.onFence = () => reverting.promise
-      const command = scene.migrate('--hold-limit', '300', '--headroom', '200')
+      const command = scene.migrate('--hold-limit', '300', '--headroom', '200', '--keep-flush')
       const hasGivenUp = async () =>
         cluster.logs().includes('held for 300 ms without a seal') || undefined
       await eventually(hasGivenUp, { what: 'the end of the hold' })
@@ -67,6 +80,8 @@ test('a migration that must not switch leaves the old master as it was', async (
       const { code, output } = await command
       assert.equal(code, 1)
       assert.match(output, /reverted, because requests were held for 300 ms/)
+      assert.match(output, /flushDiskType=ASYNC_FLUSH is kept/)
+      assert.deepEqual(valuesInFile(scene, 'n0'), ['ASYNC_FLUSH', 'false'])
       assert.deepEqual(master.settings, ownSettings)
     })
 
@@ -104,9 +119,14 @@ test('a migration that must not switch leaves the old master as it was', async (
 })
 
 test('a migrated broker group has everything, and its stores are ordinary ones', async () => {
-  await Scene.play(OPTIONS, async (scene) => {
+  await Scene.play({ ...OPTIONS, settings: APACHES }, async (scene) => {
     const { cluster } = scene
     await scene.migrateFully(undefined, '--headroom', '4')
+    for (const id of cluster.ids) {
+      const { body } = await ask(cluster.addressOf(id), { code: RequestCode.GET_BROKER_CONFIG })
+      const safe = ['SYNC_FLUSH', 'false']
+      assert.deepEqual([valuesInFile(scene, id), valuesIn(body.toString())], [safe, safe])
+    }
     const [{ failed, lost, duplicated, reordered } = {}] = await scene.finish()
     assert.deepEqual([failed, lost, duplicated, reordered], [0, 0, 0, 0])
     const leader = cluster.addressOf(await cluster.leader())

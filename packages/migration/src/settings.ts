@@ -51,7 +51,8 @@ export interface MigrationSettings extends ComparedSettings {
   readonly storePathCommitLog: string
   readonly storePathDLedgerCommitLog: string
   readonly mappedFileSizeCommitLog: number
-  readonly cleanFileForciblyEnable: boolean
+  /** Every setting as text. */
+  readonly configuration: Readonly<Record<string, string>>
   readonly diskSpaceCleanForciblyRatio: number
   readonly maxMessageSize: number
   readonly authenticationEnabled: boolean
@@ -77,4 +78,9 @@ export interface MigrationBroker {
   waitsFor(ids: readonly string[]): void
   /** The start waits for `mqadmin migrate`. */
   onAwaitingPlan(): void
+  /**
+   * Changes settings in the configuration file, and for the threads that start afterwards.
+   * @throws LedgerError BAD_CONFIG if the next start would not have them
+   */
+  changeSettings(texts: ReadonlyMap<string, string>): void
 }

@@ -50,13 +50,13 @@ export async function migrateStore(
 
 async function openMigratingReplica(
   settings: MigrationSettings,
-  { log }: MigrationBroker,
+  broker: MigrationBroker,
 ): Promise<MigratingReplica | undefined> {
   const hasNote = existsSync(join(settings.paths.root, 'config', MIGRATION_FILE))
   if (settings.migrationPort === 0 && !hasNote) return undefined
   // Loaded here, because most brokers never need it.
   const { MigratingReplica } = await import('./live/migrating-replica.ts')
-  return await MigratingReplica.open(settings, log)
+  return await MigratingReplica.open(settings, broker)
 }
 
 /** The replicas agree on it at their first start. Every start puts it below the Raft log. */

@@ -18,6 +18,7 @@ import {
 import type { NodeSettings } from '@ringledger/settings'
 import { dataReplicas, isPlain } from '@ringledger/settings'
 import { ledgerSettingsOf } from '../settings/ledger-settings.ts'
+import { changeBeforeStart } from '../settings/live-settings.ts'
 import { logPathsOf, plainIoConfigOf } from '../settings/plain-log-settings.ts'
 import { vipPortOf } from '../shared/addresses/vip-port.ts'
 import { StartProgress, type TellProgress } from '../shared/start-progress.ts'
@@ -54,6 +55,8 @@ export async function runMigration(
       tellProgress('waiting for mqadmin migrate')
       onWaits('command')
     },
+    changeSettings: (texts) =>
+      log('info', `live migration: set ${changeBeforeStart(settings, texts)}`),
   }
   return await migrateStore({ ...settings, ...derived }, broker).finally(() => port.close())
 }

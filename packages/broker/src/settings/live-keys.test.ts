@@ -10,7 +10,7 @@ const ITS_ROOMS = /^(?:service|settings)\//
 const OF_THE_LOG = /^settings\/(?:plain-log|ledger)-settings/
 /** They compare the settings of the start with those of Apache's master, or advise on them. */
 const OF_THE_OLD_MASTER =
-  /migration\/src\/(?:live\/inspection|live\/old-tables|forced-deletion|settings)\.ts$/
+  /migration\/src\/(?:live\/inspection|live\/old-tables|safe-settings|settings)\.ts$/
 
 test('only the broker thread reads settings that may change while it runs', () => {
   const root = join(import.meta.dirname, '..')

@@ -3,7 +3,14 @@
  * update is atomic.
  */
 import type { Clock, ConfigEntry, ConfigRemark } from '@ringledger/base'
-import { type Change, keepChange, liveKeys, readChange, rejection } from '@ringledger/base'
+import {
+  type Change,
+  keepChange,
+  LedgerError,
+  liveKeys,
+  readChange,
+  rejection,
+} from '@ringledger/base'
 import type { DataVersion } from '@ringledger/protocol'
 import type { NodeSettings } from '@ringledger/settings'
 import { type BrokerKeys, brokerSchema, findConflicts } from '@ringledger/settings'
@@ -66,6 +73,27 @@ export class LiveSettings {
     const next = conflictsOf({ ...this.#settings, ...values } as NodeSettings)
     return next.filter(({ message }) => !known.includes(message))
   }
+}
+
+/**
+ * Changes any keys in the file and in `settings`, which no thread may have copied yet. Returns what
+ * was done.
+ * @throws LedgerError BAD_CONFIG if the next start would not have the values
+ */
+export function changeBeforeStart(
+  settings: NodeSettings,
+  texts: ReadonlyMap<string, string>,
+): string {
+  const entries = Array.from(texts, ([key, value]) => ({ key, value, line: 0 }))
+  const change = readChange<BrokerKeys>(brokerSchema, entries)
+  const { result, text } = keepChange(change, settings)
+  if (result !== 'kept') {
+    const message = `${settings.dLegerSelfId} could only have ${text}. Make the change yourself, and restart the replica`
+    throw new LedgerError('BAD_CONFIG', message)
+  }
+  Object.assign(settings, change.values)
+  Object.assign(settings.configuration, Object.fromEntries(change.texts))
+  return text
 }
 
 function conflictsOf(settings: NodeSettings): ConfigRemark[] {

@@ -3,13 +3,17 @@
  * argument and its result are JSON bodies. `catchUp` and `confirm` are sent by the leader, all
  * others by `mqadmin migrate`.
  */
+import type { KeptSettings } from '../safe-settings.ts'
 
 export interface MigrationRequests {
   status: { argument: object; result: MigrationStatus }
   /** Changes nothing. */
-  inspect: { argument: object; result: Inspection }
-  /** Starts the copy. A replica keeps its first plan, and returns it. */
-  prepare: { argument: { plan: MigrationPlan; bytesPerSecond: number }; result: MigrationPlan }
+  inspect: { argument: KeptSettings; result: Inspection }
+  /** Writes safe settings, and starts the copy. A replica keeps its first plan, and returns it. */
+  prepare: {
+    argument: { plan: MigrationPlan; bytesPerSecond: number } & KeptSettings
+    result: MigrationPlan
+  }
   /** To the leader: begins an attempt, and returns its number. */
   switch: { argument: SwitchOptions; result: { attempt: number } }
   /** To the leader: reverts the attempt, unless its seal is proposed. */

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { jsonBody } from '@ringledger/protocol'
-import { checkNameServers, inspect } from './inspection.ts'
+import { checkNameServers } from './inspection.ts'
 import { Routes } from './routes.ts'
 
 const brokerAddrs = { 0: 'master:1' }
@@ -32,13 +32,4 @@ test('name servers that only the master or only the replicas use are reported', 
   assert.match(await findings(['five:1'], 'five:1;other:1'), /^STOP .* also registers with other:1/)
   assert.match(await findings(['five:1'], 'alias:1'), /^note .* also registers with alias:1/)
   assert.match(await findings(['five:1', 'empty:1'], 'five:1'), /^note .* empty:1 lists no master/)
-})
-
-test('a replica that would delete unconsumed messages says so, and offers the safe setting', async () => {
-  const routes = { members: () => Promise.reject(new Error('no name server')) }
-  const inspectWith = (cleanFileForciblyEnable) =>
-    inspect({ settings: { cleanFileForciblyEnable, diskSpaceCleanForciblyRatio: 85 }, routes })
-  const [unsafe, safe] = await Promise.all([true, false].map(inspectWith))
-  assert.match(unsafe.notes.join(), /^above 85% .* unconsumed.* set cleanFileForciblyEnable=false/)
-  assert.deepEqual([safe.notes, unsafe.problems], [[], safe.problems])
 })

@@ -8,7 +8,6 @@ import { connect } from 'node:net'
 import { makeDirectory, parseReportedAddress, pushAll } from '@ringledger/base'
 import { RequestCode } from '@ringledger/protocol'
 import { DLedgerClient } from '../copy/dledger-stream.ts'
-import { forcedDeletionNotes } from '../forced-deletion.ts'
 import type { MigrationSettings } from '../settings.ts'
 import { MUST_EQUAL, MUST_KEEP, SHOULD_EQUAL } from '../settings.ts'
 import type { Inspection, SourceFacts } from './control.ts'
@@ -24,7 +23,6 @@ const MAX_LISTED_GROUPS = 200
 /** Consume queues and key index come on top of the log. */
 const SPACE_FACTOR = 1.2
 const OFFLINE = 'use the offline migration'
-const KEEP_UNEXPIRED = 'set cleanFileForciblyEnable=false in broker.conf, and restart the replica'
 
 /** Settings of the master that block a live migration if they are true. */
 const UNSUPPORTED: Readonly<Record<string, string>> = {
@@ -51,7 +49,7 @@ export interface InspectionDependencies {
 
 export async function inspect(dependencies: InspectionDependencies): Promise<Inspection> {
   const problems: string[] = []
-  const notes = forcedDeletionNotes(dependencies.settings, KEEP_UNEXPIRED)
+  const notes: string[] = []
   try {
     return { source: await inspectSource(dependencies, problems, notes), problems, notes }
   } catch (error) {

@@ -9,13 +9,14 @@ import {
   eventLogOf,
   formatHostPort,
   LedgerError,
-  type LogSink,
   parseReportedAddress,
 } from '@ringledger/base'
 import type { GroupRouting, RequestInit } from '@ringledger/network'
 import type { LegacyLog } from '@ringledger/plain-log'
 import {
   ACCESS_KEY_FIELD,
+  asJsonObject,
+  booleanMember,
   isSignedWith,
   parseJsonBody,
   type RemotingCommand,
@@ -24,7 +25,8 @@ import {
 } from '@ringledger/protocol'
 import { RequestRelay } from '@ringledger/relay'
 import { Doorbell, LogArena, type LogArenaShared } from 'sharedarraybuffer-ringbuffer'
-import type { MigrationSettings } from '../settings.ts'
+import { type KeptSettings, safeSettings } from '../safe-settings.ts'
+import type { MigrationBroker, MigrationSettings } from '../settings.ts'
 import type { Confirmation, MigrationPhase, MigrationPlan, MigrationStatus } from './control.ts'
 import { DirectSenders } from './direct-senders.ts'
 import { Follower } from './follower.ts'
@@ -59,6 +61,7 @@ const CATCH_UP_LIMIT_MS = 3_000
 const SYNC_SEAL_AFTER_MS = 2_000
 /** For a stopping leader to lift its fence. */
 const CLOSE_LIMIT_MS = 3_000
+const ALL_KEPT: KeptSettings = { keepFlush: true, keepRetention: true }
 
 interface BrokerMemory {
   readonly arena: LogArenaShared
@@ -80,6 +83,7 @@ interface Running {
 
 export class MigratingReplica {
   readonly #settings: MigrationSettings
+  readonly #broker: MigrationBroker
   readonly #log: EventLog
   readonly #address: string
   readonly #toBrokers: RemoteServers
@@ -105,7 +109,7 @@ export class MigratingReplica {
   /** Undefined if the store is past the migration. @throws LedgerError BAD_CONFIG, PORT_BUSY */
   static async open(
     settings: MigrationSettings,
-    log: LogSink,
+    broker: MigrationBroker,
   ): Promise<MigratingReplica | undefined> {
     const file = readMigrationFile(settings.storePathRootDir)
     if (settings.migrationPort === 0 && file?.sealed === undefined) {
@@ -116,13 +120,19 @@ export class MigratingReplica {
       )
     }
     if (settings.migrationPort === 0 || (file === undefined && hasRun(settings))) return undefined
-    const liveMigration = new MigratingReplica(settings, log, file)
+    const liveMigration = new MigratingReplica(settings, broker, file)
     await liveMigration.#relay.listen()
     return liveMigration
   }
 
-  private constructor(settings: MigrationSettings, log: LogSink, file: MigrationFile | undefined) {
+  private constructor(
+    settings: MigrationSettings,
+    broker: MigrationBroker,
+    file: MigrationFile | undefined,
+  ) {
+    const { log } = broker
     this.#settings = settings
+    this.#broker = broker
     this.#log = eventLogOf(log)
     this.#file = file
     this.#isApplied = file?.sealed !== undefined
@@ -354,12 +364,16 @@ export class MigratingReplica {
 
   async #act(action: string | undefined, argument: unknown): Promise<unknown> {
     if (action === 'status') return this.#status()
-    if (action === 'prepare') return this.#prepare(readPrepare(argument))
+    if (action === 'prepare') return this.#prepare(readPrepare(argument), keptIn(argument))
     if (action === 'inspect') {
       const dependencies = { settings: this.#settings, old: this.#old, routes: this.#routes }
       const copiedPosition = this.#store?.copy.endPosition
       const found = await inspect({ ...dependencies, timers: systemTimers, copiedPosition })
-      return { ...found, problems: [...found.problems, ...(await this.#queueProblems())] }
+      // Once the copy has begun, the log is open with the settings that were chosen then.
+      const kept = this.#file === undefined ? keptIn(argument) : ALL_KEPT
+      const { notes } = safeSettings(this.#settings.configuration, kept)
+      const problems = [...found.problems, ...(await this.#queueProblems())]
+      return { ...found, problems, notes: [...notes, ...found.notes] }
     }
     const running = this.#running
     if (running === undefined || running.switchover.attempt?.phase === 'sealed') {
@@ -386,7 +400,7 @@ export class MigratingReplica {
     )
   }
 
-  #prepare({ plan, bytesPerSecond }: MigrationFile): MigrationPlan {
+  #prepare({ plan, bytesPerSecond }: MigrationFile, kept: KeptSettings): MigrationPlan {
     if (this.#file !== undefined) {
       if (!this.#isApplied) this.#store?.throttle(bytesPerSecond)
       return this.#file.plan
@@ -402,6 +416,8 @@ export class MigratingReplica {
         'the plan does not fit dLegerPeers or mappedFileSizeCommitLog',
       )
     }
+    const { values } = safeSettings(this.#settings.configuration, kept)
+    if (values.size > 0) this.#broker.changeSettings(values)
     writeMigrationFile(storePathRootDir, { plan, bytesPerSecond })
     this.#file = { plan, bytesPerSecond }
     this.#log(
@@ -460,5 +476,13 @@ export class MigratingReplica {
       oldBrokers: this.#retirement?.addresses ?? [],
       warnings: this.#retirement?.warnings ?? warning,
     }
+  }
+}
+
+function keptIn(argument: unknown): KeptSettings {
+  const options = asJsonObject(argument, 'the options')
+  return {
+    keepFlush: booleanMember(options, 'keepFlush', false),
+    keepRetention: booleanMember(options, 'keepRetention', false),
   }
 }

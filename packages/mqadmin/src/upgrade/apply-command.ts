@@ -7,22 +7,22 @@ import { constants, copyFileSync, readFileSync, realpathSync, statSync } from 'n
 import { LedgerError, parseProperties, replaceFile } from '@ringledger/base'
 import { readBrokerConfig } from '@ringledger/config'
 import { systemEnvironment } from '@ringledger/config/environment'
-import { forcedDeletionNotes } from '@ringledger/migration'
+import { type KeptSettings, safeSettings } from '@ringledger/migration'
 import { formatPeers, parsePeers } from '@ringledger/settings'
-import type { Command } from 'commander'
+import { type Command, Option } from 'commander'
 import { UsageError } from '../client/errors.ts'
 import { type AdminIo, show, type View } from '../client/view.ts'
 import { type BrokerGroupKeys, unifiedDiff, withBrokerGroup } from './broker-conf-edit.ts'
 import { UpgradeExit } from './compare-view.ts'
 import { asAdminError, reportReasons } from './failures.ts'
+import { KEEP_OPTIONS } from './keep-options.ts'
 
-interface ApplyArguments {
+interface ApplyArguments extends KeptSettings {
   readonly group: string
   readonly peers: string
   readonly self: string
   readonly preferredLeader?: string
   readonly witness?: string
-  readonly keepUnexpired?: boolean
   readonly write?: boolean
   readonly json?: boolean
 }
@@ -41,7 +41,8 @@ const FAST_PORT_BELOW = 2
 
 const HELP = `
 Shows the difference; only --write changes the file. The old file is kept as
-<broker.conf>.bak-<time>. storePathRootDir and all other settings stay as they are.
+<broker.conf>.bak-<time>. The command also sets flushDiskType=SYNC_FLUSH and
+cleanFileForciblyEnable=false. storePathRootDir and all other settings stay as they are.
 
 Exit code:
   0  the difference was shown or written
@@ -53,7 +54,7 @@ Example:
     --peers "n0-10.0.0.1:40911;n1-10.0.0.2:40911;n2-10.0.0.3:40911"`
 
 export function addApply(upgrade: Command, io: AdminIo, exit: (code: number) => void): void {
-  upgrade
+  const command = upgrade
     .command('apply')
     .argument('<broker.conf>', 'configuration of the stopped broker')
     .requiredOption('--group <name>', 'dLegerGroup; usually the same as brokerName')
@@ -67,10 +68,10 @@ export function addApply(upgrade: Command, io: AdminIo, exit: (code: number) => 
       'preferredLeaderId: the replica that leads whenever possible',
     )
     .option('--witness <ids>', 'dLegerWitnesses: the peers that keep only the newest messages')
-    .option(
-      '--keep-unexpired',
-      'cleanFileForciblyEnable=false: a full disk rejects sends instead of deleting messages',
-    )
+  for (const { flags, description } of KEEP_OPTIONS) command.option(flags, description)
+  command
+    // It asks for what is now the default.
+    .addOption(new Option('--keep-unexpired').hideHelp().conflicts('keepRetention'))
     .option('--write', 'write the file and keep a backup of the old one')
     .option('--json', 'print one JSON document')
     .description('Convert the configuration of a Master or Slave into that of a Raft replica.')
@@ -91,8 +92,13 @@ function apply(
   try {
     const file = realpathSync(path)
     const before = readFileSync(file)
-    const after = withBrokerGroup(before, keys)
-    const warnings = check(path, before, after)
+    const { entries } = parseProperties(before)
+    const safe = safeSettings(
+      Object.fromEntries(entries.map(({ key, value }) => [key, value])),
+      options,
+    )
+    const after = withBrokerGroup(before, keys, safe.values)
+    const warnings = [...check(path, before, after), ...safe.notes]
     const diff = unifiedDiff(before.toString(), after.toString(), path, `${path} (new)`)
     if (options.write !== true || diff === '') return { path, diff, warnings, written: false }
     return { path, diff, warnings, written: true, backup: replace(file, after) }
@@ -110,7 +116,6 @@ function groupKeys({
   self,
   preferredLeader,
   witness,
-  keepUnexpired,
 }: ApplyArguments): BrokerGroupKeys {
   const members = parsePeers(peers)
   if (typeof members === 'string') throw new UsageError(`option --peers: ${members}`)
@@ -118,7 +123,7 @@ function groupKeys({
     const ids = members.map(({ id }) => id).join(', ')
     throw new UsageError(`option --self: ${self} is not one of the peers (${ids})`)
   }
-  return { group, peers: formatPeers(members), self, preferredLeader, witness, keepUnexpired }
+  return { group, peers: formatPeers(members), self, preferredLeader, witness }
 }
 
 /**
@@ -145,8 +150,7 @@ function check(path: string, before: Buffer, after: Buffer): readonly string[] {
       `${path}: dLegerGroup=${settings.dLegerGroup} is not brokerName=${settings.brokerName}; clients identify the broker group by brokerName, which all replicas must share`,
     )
   }
-  const remedy = 'add --keep-unexpired, which sets cleanFileForciblyEnable=false'
-  return [...warnings, ...others, ...forcedDeletionNotes(settings, remedy)]
+  return [...warnings, ...others]
 }
 
 /** Replaces the file, atomically and on disk. Returns where the old one is kept. */

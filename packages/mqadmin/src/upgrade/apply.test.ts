@@ -89,6 +89,7 @@ enableDLegerCommitLog=true
 dLegerGroup=broker-a
 dLegerPeers=${PEERS}
 dLegerSelfId=n0
+cleanFileForciblyEnable=false
 `
   assert.equal(readFileSync(path, 'utf8'), expected)
   const again = await apply(path, ...GROUP, '--write')
@@ -96,21 +97,29 @@ dLegerSelfId=n0
   assert.equal(readdirSync(directory).filter((name) => name.includes(`-${count}.conf`)).length, 2)
 })
 
-test('apply says that unconsumed messages are deleted, and prevents that only when asked', async () => {
-  const note = /^note {2}above 85% disk usage, .* unconsumed.* add --keep-unexpired/m
-  for (const text of [MASTER, `${MASTER}cleanFileForciblyEnable=true\n`]) {
+test('apply replaces the settings that lose messages, unless an option keeps them, and says which', async () => {
+  const unset = MASTER.replace('flushDiskType=SYNC_FLUSH\n', '')
+  const apaches = `${unset}flushDiskType = ASYNC_FLUSH\ncleanFileForciblyEnable=true\n`
+  const sets = [/sets flushDiskType=SYNC_FLUSH/, /sets cleanFileForciblyEnable=false/]
+  const keeps = [/flushDiskType=ASYNC_FLUSH is kept/, /cleanFileForciblyEnable=true is kept/]
+  const both = ['--keep-flush', '--keep-retention']
+  const check = async (text, options, values, notes) => {
     const path = file(text)
-    const values = () => readFileSync(path, 'utf8').match(/(?<=^cleanFileForciblyEnable=).*/gm)
-    const before = values()
-    const plain = await apply(path, ...GROUP, '--write')
-    assert.match(plain.out, note)
-    assert.deepEqual([plain.code, values()], [0, before])
-    assert.doesNotMatch((await apply(path, ...GROUP, '--write', '--keep-unexpired')).out, note)
-    assert.deepEqual(values(), ['false'])
-    assert.doesNotMatch((await apply(path, ...GROUP)).out, note)
+    const { code, out } = await apply(path, ...GROUP, '--write', '--json', ...options)
+    const written = /(?<=^(?:flushDiskType|cleanFileForciblyEnable) ?= ?)\w+/gm
+    assert.deepEqual([code, readFileSync(path, 'utf8').match(written)], [0, values])
+    const said = JSON.parse(out).warnings.filter((one) => /migration sets|is kept/.test(one))
+    assert.equal(said.length, notes.length)
+    for (const [at, note] of notes.entries()) assert.match(said[at], note)
   }
-  const lower = file(`${MASTER}diskSpaceCleanForciblyRatio=80\n`)
-  assert.match((await apply(lower, ...GROUP)).out, /above 80% disk usage/)
+  for (const text of [unset, apaches]) {
+    await check(text, [], ['SYNC_FLUSH', 'false'], sets)
+    await check(text, ['--keep-unexpired'], ['SYNC_FLUSH', 'false'], sets)
+    await check(text, ['--keep-flush'], ['ASYNC_FLUSH', 'false'], [keeps[0], sets[1]])
+    await check(text, ['--keep-retention'], ['SYNC_FLUSH', 'true'], [sets[0], keeps[1]])
+    await check(text, both, ['ASYNC_FLUSH', 'true'], keeps)
+  }
+  await check(`${MASTER}cleanFileForciblyEnable=False\n`, both, ['SYNC_FLUSH', 'False'], [])
 })
 
 test('settings with which a broker cannot start are rejected by name, and nothing is written', async () => {

@@ -7,14 +7,13 @@
 import { asciiProperty, parseProperties, pushAll } from '@ringledger/base'
 import { createTwoFilesPatch, OMIT_HEADERS } from 'diff/lib/patch/create.js'
 
-/** The values of `dLegerGroup`, `dLegerPeers`, `dLegerSelfId` and three optional settings. */
+/** The values of `dLegerGroup`, `dLegerPeers`, `dLegerSelfId` and two optional settings. */
 export interface BrokerGroupKeys {
   readonly group: string
   readonly peers: string
   readonly self: string
   readonly preferredLeader?: string | undefined
   readonly witness?: string | undefined
-  readonly keepUnexpired?: boolean | undefined
 }
 
 /**
@@ -51,8 +50,12 @@ const REMOVED: ReadonlySet<string> = new Set([
 const TITLE = '# Replica of a DLedger broker group (mqadmin upgrade apply)'
 const BYTE_ORDER_MARK = '\xef\xbb\xbf'
 
-/** Returns the new content of the file. */
-export function withBrokerGroup(bytes: Buffer, keys: BrokerGroupKeys): Buffer {
+/** Returns the new content of the file, which also gets the `others`. */
+export function withBrokerGroup(
+  bytes: Buffer,
+  keys: BrokerGroupKeys,
+  others: ReadonlyMap<string, string> = new Map(),
+): Buffer {
   const wanted = new Map([
     ['enableDLegerCommitLog', 'true'],
     ['dLegerGroup', keys.group],
@@ -61,7 +64,7 @@ export function withBrokerGroup(bytes: Buffer, keys: BrokerGroupKeys): Buffer {
   ])
   if (keys.preferredLeader !== undefined) wanted.set('preferredLeaderId', keys.preferredLeader)
   if (keys.witness !== undefined) wanted.set('dLegerWitnesses', keys.witness)
-  if (keys.keepUnexpired === true) wanted.set('cleanFileForciblyEnable', 'false')
+  for (const [key, value] of others) wanted.set(key, value)
   // Latin-1 has one character for each byte, so it preserves comments in any encoding.
   const text = bytes.toString('latin1')
   const mark = text.startsWith(BYTE_ORDER_MARK) ? BYTE_ORDER_MARK : ''

@@ -4,16 +4,22 @@
  */
 import { setTimeout as wait } from 'node:timers/promises'
 import { maxOf, minOf } from '@ringledger/base'
-import type { MigrationPlan, MigrationRequests, MigrationStatus } from '@ringledger/migration'
+import type {
+  KeptSettings,
+  MigrationPlan,
+  MigrationRequests,
+  MigrationStatus,
+} from '@ringledger/migration'
 import { type AdminCommand, count, separated } from '../client/command.ts'
 import { AdminError, ExitCode } from '../client/errors.ts'
 import { answered, factOf } from '../client/fact.ts'
 import { show, type TextSink, type View } from '../client/view.ts'
+import { KEEP_OPTIONS } from './keep-options.ts'
 import { MEBIBYTE, makePlan, planView } from './migrate-plan.ts'
 import { MigratingGroup } from './migrate-replicas.ts'
 import { progressLine } from './progress.ts'
 
-interface Options {
+interface Options extends KeptSettings {
   readonly standby: readonly string[]
   readonly dryRun?: boolean
   readonly copyOnly?: boolean
@@ -75,6 +81,7 @@ export const migrate: AdminCommand<Options> = {
         'commit log files that the master may add until the switch (default: from its write rate)',
       parse: count(1),
     },
+    ...KEEP_OPTIONS,
   ],
   example: 'migrate -s 10.0.0.11:10921,10.0.0.12:10921,10.0.0.13:10921 --dry-run',
   async run(admin, options, progress) {
@@ -103,17 +110,21 @@ async function run(group: MigratingGroup, options: Options, display: Display): P
   }
   const [bytesPerSecond, waitMs] = [rate * MEBIBYTE, waitS * 1_000]
   const holdLimitMs = options.holdLimit ?? DEFAULT_HOLD_LIMIT_MS
+  const kept = {
+    keepFlush: options.keepFlush === true,
+    keepRetention: options.keepRetention === true,
+  }
   // Before the first copy, a missing master is more likely a wrong setting than a restart.
   const mayWait = options.dryRun !== true && known.some(({ plan }) => plan !== undefined)
   const checked = await retry(
-    () => makePlan(group, { bytesPerSecond, waitMs, holdLimitMs, headroom }),
+    () => makePlan(group, { bytesPerSecond, waitMs, holdLimitMs, headroom, kept }),
     ({ lacksMaster, problems }) => (mayWait && lacksMaster ? problems[0] : undefined),
     display,
   )
   const view = planView(checked)
   if (options.dryRun === true || checked.plan === undefined) return view
   display.show(view)
-  const plan = await group.prepare(checked.plan, bytesPerSecond)
+  const plan = await group.prepare(checked.plan, bytesPerSecond, kept)
   if (options.copyOnly === true) {
     const leader = await copy(group, plan, display)
     if (hasBegun(leader)) return await follow(group, leader.attempt, display, false)

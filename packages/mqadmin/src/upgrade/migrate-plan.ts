@@ -1,7 +1,12 @@
 /** Joins the replicas' inspections of the old broker group into the plan of `mqadmin migrate`. */
 
 import { minOf } from '@ringledger/base'
-import type { MigrationPlan, MigrationStatus, SourceFacts } from '@ringledger/migration'
+import type {
+  KeptSettings,
+  MigrationPlan,
+  MigrationStatus,
+  SourceFacts,
+} from '@ringledger/migration'
 import { ExitCode } from '../client/errors.ts'
 import type { Section, View } from '../client/view.ts'
 import type { MigratingGroup } from './migrate-replicas.ts'
@@ -20,6 +25,7 @@ export interface PlanOptions {
   readonly waitMs: number
   readonly holdLimitMs: number
   readonly headroom: number | undefined
+  readonly kept: KeptSettings
 }
 
 export interface CheckedPlan {
@@ -39,7 +45,9 @@ export interface CheckedPlan {
 export async function makePlan(group: MigratingGroup, options: PlanOptions): Promise<CheckedPlan> {
   const { bytesPerSecond, waitMs } = options
   const replicas = await group.complete()
-  const found = await Promise.all(replicas.map(({ address }) => group.ask(address, 'inspect', {})))
+  const found = await Promise.all(
+    replicas.map(({ address }) => group.ask(address, 'inspect', options.kept)),
+  )
   const problems = merged(
     replicas,
     found.map((one) => one.problems),

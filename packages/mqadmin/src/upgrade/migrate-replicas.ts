@@ -1,5 +1,10 @@
 /** The requests of `mqadmin migrate` to the new replicas. */
-import type { MigrationPlan, MigrationRequests, MigrationStatus } from '@ringledger/migration'
+import type {
+  KeptSettings,
+  MigrationPlan,
+  MigrationRequests,
+  MigrationStatus,
+} from '@ringledger/migration'
 import { jsonBody, parseJsonBody, RequestCode, ResponseCode } from '@ringledger/protocol'
 import type { Admin } from '../client/admin.ts'
 import { AdminError, RejectedError, UsageError } from '../client/errors.ts'
@@ -76,10 +81,18 @@ export class MigratingGroup {
    * Returns the plan in effect. The first replica's counts, so that two commands at once cannot
    * give the replicas different ones.
    */
-  async prepare(wanted: MigrationPlan, bytesPerSecond: number): Promise<MigrationPlan> {
+  async prepare(
+    wanted: MigrationPlan,
+    bytesPerSecond: number,
+    kept: KeptSettings,
+  ): Promise<MigrationPlan> {
     let plan: MigrationPlan | undefined
     for (const [id, address] of Object.entries(wanted.replicas)) {
-      const own = await this.ask(address, 'prepare', { plan: plan ?? wanted, bytesPerSecond })
+      const own = await this.ask(address, 'prepare', {
+        plan: plan ?? wanted,
+        bytesPerSecond,
+        ...kept,
+      })
       plan ??= own
       if (JSON.stringify(own) === JSON.stringify(plan)) continue
       throw new AdminError(
