@@ -74,6 +74,7 @@ export const GATE: Suite = {
     ...testsIn('power', 'power-loss'),
     ...testsIn('tier', 'continuous-backup'),
     ...testsIn('upgrade', 'last-release format-2-store single-node other-samples rollback'),
+    'test/upgrade/released-stores/',
   ],
   programs: [
     ...QUICK_PROGRAMS,
@@ -112,9 +113,8 @@ export const FIXED_SUITES: readonly Suite[] = [
   {
     name: 'upgrade',
     files: [
-      ...testsIn('upgrade', 'downgrade downgraded-store open-pops older-member quotas'),
+      ...testsIn('upgrade', 'downgrade downgraded-store open-pops greatest-retry-count'),
       ...testsIn('upgrade', 'controller-mode pending-state plain-mode live-fake'),
-      ...testsIn('upgrade', 'greatest-retry-count sqs-queues'),
     ],
     programs: [],
     paths: [
