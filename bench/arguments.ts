@@ -92,8 +92,6 @@ const OPTIONS = {
   seconds: { type: 'string', default: '5' },
   rounds: { type: 'string', default: '5' },
   warm: { type: 'string', default: '60' },
-  /** @deprecated No benchmark reads it. */
-  messages: { type: 'string' },
   threads: { type: 'string' },
   json: { type: 'string' },
   html: { type: 'string' },

@@ -8,7 +8,6 @@ import { systemClock } from '@ringledger/base'
 import {
   decodeCommand,
   ENTRY_HEADER_BYTES,
-  nextFrame,
   sendExtConstants,
   UniqueIds,
 } from '@ringledger/protocol'
@@ -154,8 +153,8 @@ function responsesIn(outbox: FakeOutbox): { opaque: number; code: number; queueI
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
   const found: { opaque: number; code: number; queueId: string }[] = []
   for (let at = 0; at < usedBytes;) {
-    const frameBytes = nextFrame(view, at, usedBytes)
-    assert.ok(frameBytes > 0)
+    const frameBytes = 4 + view.getUint32(at)
+    assert.ok(at + frameBytes <= usedBytes)
     const { opaque, code, ext } = decodeCommand(bytes.subarray(at, at + frameBytes))
     found.push({ opaque, code, queueId: ext.queueId ?? '' })
     at += frameBytes

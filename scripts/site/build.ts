@@ -4,12 +4,12 @@
  * so that only this command installs the generator.
  */
 import { execFileSync } from 'node:child_process'
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdtempDisposableSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
 import { navigationOf, writeHomePages } from './home.ts'
-import { ROOT, read, writePages, writeRedirects } from './pages.ts'
+import { ROOT, read, writePages } from './pages.ts'
 import { sidebarOf } from './sidebar.ts'
 
 const LOCALES = [
@@ -66,13 +66,8 @@ process.chdir(import.meta.dirname)
 installGenerator()
 process.env.NODE_ENV = 'production'
 const { build } = await import('@rspress/core')
-const pages = mkdtempSync(join(tmpdir(), 'ringledger-site-'))
-try {
-  writePages(pages)
-  writeHomePages(pages)
-  writeRedirects(pages)
-  await build({ docDirectory: pages, config: configOf(pages, output, values.base) })
-} finally {
-  rmSync(pages, { recursive: true, force: true })
-}
+using pages = mkdtempDisposableSync(join(tmpdir(), 'ringledger-site-'))
+writePages(pages.path)
+writeHomePages(pages.path)
+await build({ docDirectory: pages.path, config: configOf(pages.path, output, values.base) })
 process.stdout.write(`The site is in ${output}\n`)

@@ -3,13 +3,11 @@
  * site has every file that links lead to from docs/README.md, so no link needs the repository.
  */
 import { cpSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
-import { dirname, extname, join, relative } from 'node:path'
+import { dirname, extname, join } from 'node:path'
 
 export const ROOT = join(import.meta.dirname, '../..')
 export const INDEX = 'docs/README.md'
 export type Language = 'en' | 'zh'
-/** Released programs print the former paths of these pages, so those lead to the current ones. */
-export const MOVED_PAGES = new Map([['docs/operate/settings.md', 'docs/reference/settings.md']])
 
 /** Code is matched too, so that what looks like a link inside it stays as it is. */
 const CODE_OR_LINK = /^(`{3,})[\s\S]*?^\1$|`[^`\n]*`|\]\((?![a-z]+:)([^)#\s]+)(#[^)\s]*)?\)/gm
@@ -85,18 +83,6 @@ export function writePages(directory: string): void {
       const file = join(directory, language, `${routeOf(path, 'en')}.md`)
       mkdirSync(dirname(file), { recursive: true })
       writeFileSync(file, pageOf(path, language, linked))
-    }
-  }
-}
-
-export function writeRedirects(directory: string): void {
-  for (const [former, current] of MOVED_PAGES) {
-    for (const language of ['en', 'zh'] as const) {
-      const route = routeOf(former, language)
-      const target = `${relative(dirname(route), routeOf(current, language))}.html`
-      const file = join(directory, 'public', `${route}.html`)
-      mkdirSync(dirname(file), { recursive: true })
-      writeFileSync(file, `<!doctype html><meta http-equiv="refresh" content="0; url=${target}">\n`)
     }
   }
 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { globSync } from 'node:fs'
 import { test } from 'node:test'
-import { INDEX, MOVED_PAGES, ROOT, routeOf } from '../../scripts/site/pages.ts'
+import { INDEX, ROOT, routeOf } from '../../scripts/site/pages.ts'
 import { sidebarOf } from '../../scripts/site/sidebar.ts'
 
 for (const language of ['en', 'zh']) {
@@ -9,7 +9,7 @@ for (const language of ['en', 'zh']) {
     const entries = sidebarOf(language).flatMap((entry) => entry.items ?? entry)
     const pages = globSync('docs/**/*.md', {
       cwd: ROOT,
-      exclude: ['docs/zh-CN/*', INDEX, ...MOVED_PAGES.keys()],
+      exclude: ['docs/zh-CN/*', INDEX],
     })
     assert.ok(pages.length > 50)
     const missing = pages.filter(

@@ -26,10 +26,7 @@ export { openWorkModule, type WorkExports, type WorkModule } from './module.ts'
 export { SharedSeenKeys } from './seen-keys.ts'
 export { type MeterCounts, SendMeters } from './send-meters.ts'
 export { SendVerifier } from './send-verifier.ts'
-/** @deprecated Use `SendCapacity`. */
-export type { SendCapacity as SendRoom } from './send-work.ts'
 export {
-  type ClaimedRun,
   type LogRun,
   type SendCapacity,
   SendWork,
@@ -37,7 +34,6 @@ export {
 } from './send-work.ts'
 export { type TopicArea, TopicCells } from './topic-cells.ts'
 export {
-  MAX_WAITING_SENDS,
   type WaitingSendArrays,
   waitingSendArrays,
 } from './waiting-sends.ts'

@@ -24,8 +24,6 @@ export interface WaitingSendArrays {
   readonly kind: Uint8Array
 }
 
-export const MAX_WAITING_SENDS: number = PENDING_SENDS
-
 export function waitingSendArrays({ buffer }: SharedMemory): WaitingSendArrays {
   const doubles = (at: number) => new Float64Array(buffer, at, PENDING_SENDS)
   const integers = (at: number) => new Int32Array(buffer, at, PENDING_SENDS)

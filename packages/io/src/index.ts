@@ -3,8 +3,6 @@
  */
 
 export type {
-  /** @deprecated It is `ChainEnd` of @ringledger/protocol. */
-  ChainEnd as LogEnd,
   HardState,
   LogTail,
   TermSpan,

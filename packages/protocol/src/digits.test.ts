@@ -4,7 +4,7 @@ import { crc32 as zlibCrc32 } from 'node:zlib'
 import * as fc from 'fast-check'
 import { equalBytes, getInt64, readInt64, setInt64, writeInt64 } from './bytes.ts'
 import { crc32, crc32OfShort } from './crc32.ts'
-import { writeDecimal, writeHex, writeHexInt64 } from './digits.ts'
+import { writeDecimal, writeHex } from './digits.ts'
 import { viewOf } from './recorded-samples.ts'
 
 const safe = fc.integer({ min: Number.MIN_SAFE_INTEGER, max: Number.MAX_SAFE_INTEGER })
@@ -40,20 +40,13 @@ test('int64 values are restored by Buffer and DataView readers, and match BigInt
 test('hex is upper case', async () => {
   const target = Buffer.alloc(40)
   await fc.assert(
-    fc.property(
-      fc.uint8Array({ maxLength: 20 }),
-      fc.nat(Number.MAX_SAFE_INTEGER),
-      (bytes, value) => {
-        const size = writeHex(target, 0, bytes, 0, bytes.length)
-        assert.equal(
-          target.toString('latin1', 0, size),
-          Buffer.from(bytes).toString('hex').toUpperCase(),
-        )
-        assert.equal(writeHexInt64(target, 0, value), 16)
-        const expected = value.toString(16).toUpperCase().padStart(16, '0')
-        assert.equal(target.toString('latin1', 0, 16), expected)
-      },
-    ),
+    fc.property(fc.uint8Array({ maxLength: 20 }), (bytes) => {
+      const size = writeHex(target, 0, bytes, 0, bytes.length)
+      assert.equal(
+        target.toString('latin1', 0, size),
+        Buffer.from(bytes).toString('hex').toUpperCase(),
+      )
+    }),
   )
 })
 

@@ -52,16 +52,3 @@ export function writeHex(
   }
   return at - offset
 }
-
-/** Writes a non-negative safe integer as 16 upper-case hex digits (an int64); returns 16. */
-export function writeHexInt64(target: Uint8Array, offset: number, value: number): number {
-  let high = Math.floor(value / 0x1_0000_0000)
-  let low = value | 0
-  for (let at = offset + 7; at >= offset; at--) {
-    target[at + 8] = HEX_DIGITS[low & 15] as number
-    target[at] = HEX_DIGITS[high & 15] as number
-    low >>>= 4
-    high >>>= 4
-  }
-  return 16
-}

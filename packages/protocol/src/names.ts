@@ -150,7 +150,6 @@ export function isWriteable(perm: number): boolean {
   return (perm & TopicPerm.WRITE) !== 0
 }
 
-/** @deprecated */
 export function isInherited(perm: number): boolean {
   return (perm & TopicPerm.INHERIT) !== 0
 }

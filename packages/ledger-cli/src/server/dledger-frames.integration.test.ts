@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { connect, type Socket } from 'node:net'
 import { after, before, describe, it } from 'node:test'
-import { decodeCommand, nextFrame, type RemotingCommand } from '@ringledger/protocol'
+import { decodeCommand, type RemotingCommand } from '@ringledger/protocol'
 import { type Body, readBody } from '../wire/body.ts'
 import { FakeLedger } from './ledger-fake.ts'
 import { LedgerListener } from './ledger-listener.ts'
@@ -19,8 +19,7 @@ async function readFrame(socket: Socket): Promise<RemotingCommand> {
   for (;;) {
     const [chunk] = (await once(socket, 'data')) as [Buffer]
     held = Buffer.concat([held, chunk])
-    const view = new DataView(held.buffer, held.byteOffset, held.length)
-    if (nextFrame(view, 0, held.length) === held.length) return decodeCommand(held)
+    if (held.length >= 4 && 4 + held.readUInt32BE(0) === held.length) return decodeCommand(held)
   }
 }
 

@@ -15,8 +15,6 @@ export const PLAIN_LOG_BLANK_MAGIC: number = 0xcbd43194 | 0
 export const MAX_TOPIC_BYTES_V1 = 127
 export const MAX_PROPERTIES_BYTES = 32_767
 
-/** @deprecated */
-export const TOTAL_SIZE_AT = 0
 export const MAGIC_AT = 4
 export const BODY_CRC_AT = 8
 export const QUEUE_ID_AT = 12

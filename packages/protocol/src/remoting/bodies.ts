@@ -94,14 +94,6 @@ export function defaultSubscriptionGroupConfig(groupName: string): SubscriptionG
   }
 }
 
-export interface TopicConfigSerializeWrapper {
-  dataVersion: DataVersion
-  mappingDataVersion?: DataVersion
-  topicConfigTable: Record<string, TopicConfig>
-  topicQueueMappingDetailMap?: Record<string, unknown>
-  topicQueueMappingInfoMap?: Record<string, unknown>
-}
-
 export interface BrokerData {
   /** Broker id (as decimal text; "0" is the master) to `host:port`. */
   brokerAddrs: Record<string, string>

@@ -5,14 +5,7 @@ import * as fc from 'fast-check'
 import { sampleFrames } from '../recorded-samples.ts'
 import { encodeBinaryCommand } from './binary-header.ts'
 import { LANGUAGES, LanguageCode, RequestCode, ResponseCode } from './codes.ts'
-import {
-  decodeCommand,
-  encodeCommand,
-  encodeInto,
-  isOneway,
-  isResponse,
-  isSendCode,
-} from './command.ts'
+import { decodeCommand, encodeCommand, isOneway, isResponse } from './command.ts'
 import type { CommandInit } from './command-types.ts'
 
 // Any code point; fast-check's own unit for this costs a second to set up.
@@ -181,17 +174,9 @@ test('recorded frames with flipped bytes or truncated ends are decoded or reject
   assert.ok(rejected > 0)
 })
 
-test('encodeInto rejects a target that is too small and leaves it unchanged', () => {
-  const target = Buffer.alloc(40, 7)
-  const command = { code: 1, opaque: 2, body: Buffer.alloc(20) }
-  assert.throws(() => encodeInto(target, 0, command), { code: 'TOO_LARGE' })
-  assert.ok(target.every((byte) => byte === 7))
-})
-
-test('responses, one-way requests and sends are recognised', () => {
+test('responses and one-way requests are recognised', () => {
   assert.ok(isResponse({ flag: 1 }) && isResponse({ flag: 3 }) && !isResponse({ flag: 2 }))
   assert.ok(isOneway({ flag: 2 }) && !isOneway({ flag: 1 }))
-  assert.deepEqual([10, 310, 320, 11, 325].map(isSendCode), [true, true, true, false, false])
 })
 
 test('no number of the protocol is used twice', () => {

@@ -10,7 +10,6 @@ import type { CommandInit, RemotingCommand } from './command-types.ts'
 import { FRAME_HEADER_AT, frameHeaderBytes, MAX_FRAME_BYTES, SerializeType } from './frame.ts'
 import { asJsonObject, parseLenientJson } from './json.ts'
 import { stringifyJson } from './json-writer.ts'
-import { SEND_CODES } from './request-table.ts'
 
 export const RESPONSE_FLAG = 1
 export const ONEWAY_FLAG = 2
@@ -133,35 +132,16 @@ function extText(ext: NonNullable<CommandInit['ext']>): string {
 export function encodeCommand(command: CommandInit): Buffer {
   const header = Buffer.from(headerText(command))
   const body = command.body ?? EMPTY
-  const frame = Buffer.allocUnsafe(FRAME_HEADER_AT + header.length + body.length)
-  writeFrame(frame, 0, header, body)
-  return frame
-}
-
-/**
- * Writes a whole frame with a JSON header at `offset`; returns its size. Throws `TOO_LARGE`, and
- * writes nothing, when `target` has too little space. @deprecated Use `encodeCommand`.
- */
-export function encodeInto(target: Buffer, offset: number, command: CommandInit): number {
-  const header = Buffer.from(headerText(command))
-  const body = command.body ?? EMPTY
-  const sizeBytes = FRAME_HEADER_AT + header.length + body.length
-  if (sizeBytes > target.length - offset) {
-    throw new LedgerError('TOO_LARGE', `a frame of ${sizeBytes} bytes does not fit the buffer`)
-  }
-  writeFrame(target, offset, header, body)
-  return sizeBytes
-}
-
-function writeFrame(target: Buffer, offset: number, header: Buffer, body: Uint8Array): void {
   // No assertion: JSON's escapes can make the fields of a client six times as long.
   if (header.length > MAX_HEADER_BYTES) {
     throw new LedgerError('TOO_LARGE', `a remoting header of ${header.length} bytes is too long`)
   }
-  target.writeUInt32BE(4 + header.length + body.length, offset)
-  target.writeUInt32BE(header.length, offset + 4)
-  target.set(header, offset + FRAME_HEADER_AT)
-  target.set(body, offset + FRAME_HEADER_AT + header.length)
+  const frame = Buffer.allocUnsafe(FRAME_HEADER_AT + header.length + body.length)
+  frame.writeUInt32BE(4 + header.length + body.length, 0)
+  frame.writeUInt32BE(header.length, 4)
+  frame.set(header, FRAME_HEADER_AT)
+  frame.set(body, FRAME_HEADER_AT + header.length)
+  return frame
 }
 
 export function isResponse(command: { flag: number }): boolean {
@@ -170,12 +150,4 @@ export function isResponse(command: { flag: number }): boolean {
 
 export function isOneway(command: { flag: number }): boolean {
   return (command.flag & ONEWAY_FLAG) !== 0
-}
-
-/**
- * Whether requests with this code send messages.
- * @deprecated
- */
-export function isSendCode(code: number): boolean {
-  return SEND_CODES.has(code)
 }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { LedgerError } from '@ringledger/base'
 import * as fc from 'fast-check'
-import { asJsonObject, jsonBody, parseJsonBody, parseLenientJson, quotedKeys } from './json.ts'
+import { asJsonObject, jsonBody, parseJsonBody, parseLenientJson } from './json.ts'
 import { LenientJsonReader } from './json-reader.ts'
 import { objectKeyMap, stringifyJson } from './json-writer.ts'
 
@@ -19,7 +19,10 @@ test('integer keys without quotes and object keys are read', () => {
   assert.deepEqual(parseLenientJson(table), {
     offsetTable: { '{"brokerName":"b","queueId":0,"topic":"t"}': { maxOffset: 3 } },
   })
-  assert.equal(quotedKeys('{"a":{{"b": 1}:[1, 2]},3:null}'), '{"3":null,"a":{"{\\"b\\":1}":[1,2]}}')
+  assert.equal(
+    jsonBody(parseLenientJson('{"a":{{"b": 1}:[1, 2]},3:null}')).toString(),
+    '{"3":null,"a":{"{\\"b\\":1}":[1,2]}}',
+  )
 })
 
 test('what fastjson takes besides is read: single quotes, a comma at the end, control characters', () => {

@@ -39,14 +39,6 @@ export function jsonBody(value: unknown): Buffer {
   return Buffer.from(stringifyJson(value))
 }
 
-/**
- * Converts fastjson text to strict JSON: integer and object keys become strings.
- * @deprecated Use `parseLenientJson`.
- */
-export function quotedKeys(text: string): string {
-  return stringifyJson(parseLenientJson(text))
-}
-
 /** Casts `value` to a JSON object, or throws `BAD_REQUEST` with `what` as its name. */
 export function asJsonObject(value: unknown, what: string): Record<string, unknown> {
   if (typeof value === 'object' && value !== null && !Array.isArray(value)) {

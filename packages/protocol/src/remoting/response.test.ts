@@ -1,9 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as fc from 'fast-check'
-import { viewOf } from '../recorded-samples.ts'
 import { decodeCommand } from './command.ts'
-import { nextFrame } from './frame.ts'
 import {
   errorResponseMaxBytes,
   sendExtConstants,
@@ -43,7 +41,7 @@ test('an error response contains code and remark, and the ext fields of a send i
         const constants = send ? ext : undefined
         const target = Buffer.alloc(4 + errorResponseMaxBytes(bytes.length, constants))
         const size = writeErrorResponse(target, 4, opaque, code, bytes, constants)
-        assert.equal(nextFrame(viewOf(target), 4, target.length), size)
+        assert.equal(4 + target.readUInt32BE(4), size)
         const command = decodeCommand(target.subarray(4, 4 + size))
         assert.deepEqual([command.opaque, command.code, command.flag], [opaque, code, 1])
         assert.equal(command.remark, remark === '' ? undefined : remark)

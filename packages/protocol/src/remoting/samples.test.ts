@@ -6,26 +6,21 @@ import {
   recordedFrames,
   remotingSamples,
   sampleFrames,
-  viewOf,
 } from '../recorded-samples.ts'
 import { encodeBinaryCommand } from './binary-header.ts'
 import { RequestCode, ResponseCode } from './codes.ts'
-import { decodeCommand, encodeCommand, encodeInto, isResponse } from './command.ts'
+import { decodeCommand, encodeCommand, isResponse } from './command.ts'
 import type { RemotingCommand } from './command-types.ts'
-import { nextFrame } from './frame.ts'
-import { parseJsonBody, quotedKeys } from './json.ts'
+import { jsonBody, parseJsonBody, parseLenientJson } from './json.ts'
 
 function sameButType(left: RemotingCommand, right: RemotingCommand): void {
   assert.deepEqual({ ...left, serializeType: 0 }, { ...right, serializeType: 0 })
 }
 
 function checkBothWays(frame: Buffer): RemotingCommand {
-  assert.equal(nextFrame(viewOf(frame), 0, frame.length), frame.length)
+  assert.equal(4 + frame.readUInt32BE(0), frame.length)
   const command = decodeCommand(frame)
   sameButType(decodeCommand(encodeCommand(command)), command)
-  const target = Buffer.alloc(frame.length + 200)
-  const sizeBytes = encodeInto(target, 7, command)
-  sameButType(decodeCommand(target.subarray(7, 7 + sizeBytes)), command)
   return command
 }
 
@@ -91,12 +86,12 @@ test('the bodies of pulls and pops are stored messages back to back', () => {
   assert.ok(messages > 10)
 })
 
-test('every recorded JSON body is parsed, and quotedKeys makes strict JSON of it', () => {
+test('every recorded JSON body is parsed, and written again as strict JSON', () => {
   let bodies = 0
   for (const frame of recordedFrames()) {
     const text = decodeCommand(frame).body.toString('utf8')
     if (!/^\{"[a-zA-Z]/.test(text) || !text.endsWith('}')) continue
-    assert.doesNotThrow(() => JSON.parse(quotedKeys(text)), text)
+    assert.doesNotThrow(() => JSON.parse(String(jsonBody(parseLenientJson(text)))), text)
     bodies++
   }
   assert.ok(bodies > 1_000)

@@ -1,1 +1,0 @@
-../../deploy/helm/files/alert-rules.yml
