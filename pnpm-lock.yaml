@@ -66,6 +66,9 @@ catalogs:
     fast-check:
       specifier: 5.0.1
       version: 5.0.1
+    get-east-asian-width:
+      specifier: 1.7.0
+      version: 1.7.0
     hdr-histogram-js:
       specifier: 3.0.1
       version: 3.0.1
@@ -159,6 +162,9 @@ importers:
       diff:
         specifier: 10.0.1
         version: 10.0.1
+      get-east-asian-width:
+        specifier: 1.7.0
+        version: 1.7.0
       hono:
         specifier: 5.0.10
         version: 5.0.10
@@ -254,7 +260,11 @@ importers:
         specifier: 'catalog:'
         version: 2.9.1
 
-  packages/base: {}
+  packages/base:
+    dependencies:
+      get-east-asian-width:
+        specifier: 'catalog:'
+        version: 1.7.0
 
   packages/broker:
     dependencies:
@@ -1764,6 +1774,10 @@ packages:
     resolution: {integrity: sha512-DyFP3BM/3YHTQOCUL/w0OZHR0lpKeGrxotcHWcqNEdnltqFwXVfhEBQ94eIo34AfQpo0rGki4cyIiftY06h2Fg==}
     engines: {node: 6.* || 8.* || >= 10.*}
 
+  get-east-asian-width@1.7.0:
+    resolution: {integrity: sha512-XjH1AECxf0giL2V1aU8vKyRR2ppRUb5c0EvT7zuJTokQ74bNo52zOtghqdWIqrhUD79fo3x0WfKZdOqxF6LG1Q==}
+    engines: {node: '>=18'}
+
   glob@7.2.3:
     resolution: {integrity: sha512-nFR0zLpU2YCaRxwoCJvL6UvCH2JFyFVIvwTLsIf21AuHlMskA1hhTdk+LlYJtOlYt9v6dvszD2BGRqBL+iQK9Q==}
 
@@ -2935,6 +2949,8 @@ snapshots:
   fs.realpath@1.0.0: {}
 
   get-caller-file@2.0.5: {}
+
+  get-east-asian-width@1.7.0: {}
 
   glob@7.2.3:
     dependencies:

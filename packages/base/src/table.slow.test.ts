@@ -36,10 +36,11 @@ test('wide characters take two columns', () => {
     [
       ['消息', 1],
       ['four', 2],
+      ['✅ok', 3],
     ],
     'plain',
   )
-  assert.deepEqual(lines.slice(1), ['消息     1', 'four     2'])
+  assert.deepEqual(lines.slice(1), ['消息     1', 'four     2', '✅ok     3'])
 })
 
 test('text from a server cannot control the terminal', async () => {

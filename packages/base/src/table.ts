@@ -2,6 +2,7 @@
  * Formats aligned tables. Invariant: control characters are escaped, so that text from a server
  * cannot move the cursor or change colours.
  */
+import { eastAsianWidth } from 'get-east-asian-width'
 import { maxOf } from './lists.ts'
 
 export type Cell = string | number | bigint | boolean | undefined | null
@@ -70,23 +71,8 @@ export function shorten(text: string, maxLength: number): string {
 
 function width(text: string): number {
   let count = 0
-  for (const character of text) count += isWide(character.codePointAt(0) ?? 0) ? 2 : 1
+  for (const character of text) count += eastAsianWidth(character.codePointAt(0) ?? 0)
   return count
-}
-
-/** East Asian wide forms and emoji take two columns. */
-function isWide(codePoint: number): boolean {
-  return (
-    (codePoint >= 0x1100 && codePoint <= 0x115f) ||
-    (codePoint >= 0x2e80 && codePoint <= 0xa4cf) ||
-    (codePoint >= 0xac00 && codePoint <= 0xd7a3) ||
-    (codePoint >= 0xf900 && codePoint <= 0xfaff) ||
-    (codePoint >= 0xfe30 && codePoint <= 0xfe6f) ||
-    (codePoint >= 0xff00 && codePoint <= 0xff60) ||
-    (codePoint >= 0xffe0 && codePoint <= 0xffe6) ||
-    (codePoint >= 0x1f300 && codePoint <= 0x1faff) ||
-    (codePoint >= 0x20000 && codePoint <= 0x3fffd)
-  )
 }
 
 function pad(text: string, size: number, align: Column['align']): string {
