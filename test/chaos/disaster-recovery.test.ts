@@ -32,6 +32,7 @@ const cluster = useCluster({
     maxIndexNum: '20000',
     initAuthenticationUser: JSON.stringify({ username: 'admin', password: 'secret' }),
     fileReservedTime: '1',
+    deleteUnconsumedEnable: 'true',
     deleteWhen: String((new Date().getHours() + 12) % 24),
     cleanResourceInterval: '300',
   },

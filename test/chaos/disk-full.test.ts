@@ -148,9 +148,12 @@ test(
     const load = await startLoad('AllFull', context)
     for (const id of cluster().ids) disks.fill(diskOf(id), MINIMUM_FREE_BYTES / 2)
     for (const id of cluster().ids) await saysFull(id, true)
-    await eventually(async () => load.record.failures.has(REJECTION) || undefined, {
-      what: 'a refusal that names the cause',
-    })
+    await eventually(
+      async () => [...load.record.failures.keys()].find((text) => text.startsWith(REJECTION)),
+      {
+        what: 'a refusal that names the cause',
+      },
+    )
     assert.deepEqual(await audit(cluster().nameServer, written), NOTHING_WRONG, 'reads go on')
     const stopped = await cluster().leader()
     await cluster().kill(stopped, 'SIGSTOP')

@@ -100,15 +100,14 @@ describe('the chart', { skip: missingTools('helm') }, () => {
       assert.equal(render({ brokerGroups, ...values })('Job', name), undefined)
   })
 
-  test('lets a full disk reject sends in a new release, unless the values say otherwise', () => {
+  test('lets a full disk reject sends, unless the values say otherwise', () => {
     const ruleOf = (settings, ...flags) => {
       const { data } = render({ broker: { settings } }, ...flags)('Secret', 'mq')
       return /^cleanFileForciblyEnable=(.*)$/m.exec(atob(data['broker.conf']))?.[1]
     }
     assert.equal(ruleOf({}), 'false')
     assert.equal(ruleOf({ cleanFileForciblyEnable: true }), 'true')
-    assert.equal(ruleOf({}, '--is-upgrade'), undefined)
-    assert.equal(ruleOf({ cleanFileForciblyEnable: false }, '--is-upgrade'), 'false')
+    assert.equal(ruleOf({}, '--is-upgrade'), 'false')
   })
 
   test('listens on and advertises IPv6', () => {

@@ -55,18 +55,6 @@ describe('the chart on a control plane', { skip: noCluster() }, () => {
     assert.equal((await cluster.get('statefulset mq-b')).spec.replicas, 5)
   })
 
-  test('an upgrade keeps the rule for a full disk that the release was installed with', async () => {
-    const helm = 'helm upgrade --install disk deploy/helm --no-hooks'
-    const rejectsAfter = async (command) => {
-      await cluster.sh(command)
-      const { data } = await cluster.get('secret disk')
-      return atob(data['broker.conf']).includes('cleanFileForciblyEnable=false')
-    }
-    assert.equal(await rejectsAfter(`${helm}; ${helm}`), true)
-    const asOlderChart = 'kubectl annotate secret disk ringledger/full-disk-'
-    assert.equal(await rejectsAfter(`${asOlderChart}; ${helm}; ${helm}`), false)
-  })
-
   test('a witness gets two data replicas, but an installed broker group keeps its three', async () => {
     const replicasAfter = async (name, options = '') => {
       const witness = '--set brokerGroups.broker-a.witness=true'

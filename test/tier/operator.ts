@@ -16,6 +16,8 @@ export const SETTINGS = {
   initAuthenticationUser: JSON.stringify({ username: 'admin', password: ADMIN.secretKey }),
   innerClientAuthenticationCredentials: JSON.stringify(ADMIN),
   maxMessageSize: '65536',
+  // Some readers start only after the log is deleted, and an outage must end by forced deletion.
+  cleanFileForciblyEnable: 'true',
   // Retention then depends only on fileReservedTime.
   deleteWhen: Array.from({ length: 24 }, (_, hour) => hour).join(';'),
   cleanResourceInterval: '200',

@@ -19,16 +19,10 @@ data:
   node: {{ b64enc $node }}
 ---
 {{- end }}
-{{- /* A release from before 0.4.0 lacks the annotation: its disks may be sized for RocketMQ's rule. */}}
-{{- $installed := lookup "v1" "Secret" .Release.Namespace .Release.Name }}
-{{- $rejects := or .Release.IsInstall (dig "metadata" "annotations" "ringledger/full-disk" "" $installed) }}
 apiVersion: v1
 kind: Secret
 metadata:
   name: {{ .Release.Name }}
-  {{- if $rejects }}
-  annotations: { ringledger/full-disk: rejects-sends }
-  {{- end }}
 data:
   {{- $nameServers := include "ringledger.nameServers" . }}
   {{- range $group := include "ringledger.groups" . | fromJsonArray }}
@@ -45,13 +39,11 @@ data:
     "namesrvAddr" $nameServers
     "dLegerPeers" (join ";" $peers)
     "foundingWaitMs" -1
+    "cleanFileForciblyEnable" false
     "storePathRootDir" "/data"
     "authorizationEnabled" $.Values.auth.enabled }}
   {{- if .witnessSet }}
   {{- $_ := set $own "dLegerWitnesses" "n9" }}
-  {{- end }}
-  {{- if $rejects }}
-  {{- $_ := set $own "cleanFileForciblyEnable" false }}
   {{- end }}
   {{ .file }}: {{ include "ringledger.properties" (mergeOverwrite $own $users .settings) | printf "%s\n" | b64enc }}
   {{- end }}

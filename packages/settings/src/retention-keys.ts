@@ -6,13 +6,16 @@ import { checkHours } from './value-checks.ts'
 const MAX_INT = 2_147_483_647
 
 /** Whether retention spares unconsumed messages, pending dead letters and open transactions. */
-export function keepsUnconsumed(settings: { readonly cleanFileForciblyEnable: boolean }): boolean {
-  return !settings.cleanFileForciblyEnable
+export function keepsUnconsumed(settings: {
+  readonly cleanFileForciblyEnable: boolean
+  readonly deleteUnconsumedEnable: boolean
+}): boolean {
+  return !settings.cleanFileForciblyEnable && !settings.deleteUnconsumedEnable
 }
 
 export class RetentionSchema {
   readonly fileReservedTime: Setting<number> = integerSetting({
-    doc: 'Retention period: a log segment expires this long after its last write (the modification time of its file). The newest segments are never deleted.',
+    doc: 'The period for replays: a log segment expires this long after its last write (the modification time of its file), and is deleted once its messages are consumed. The newest segments are never deleted.',
     unit: 'hours',
     defaultValue: 72,
     min: 0,
@@ -35,7 +38,7 @@ export class RetentionSchema {
     isLive: true,
   })
   readonly diskSpaceCleanForciblyRatio: Setting<number> = integerSetting({
-    doc: 'Above this disk usage, the oldest segments are deleted even if they are neither expired nor consumed, unless cleanFileForciblyEnable is false. A replica whose disk was full accepts sends again at this value.',
+    doc: 'With cleanFileForciblyEnable, the oldest segments are deleted above this disk usage, even if they are neither expired nor consumed. A replica whose disk was full accepts sends again at this value.',
     unit: 'percent',
     defaultValue: 85,
     min: 30,
@@ -51,8 +54,13 @@ export class RetentionSchema {
     takesNearest: true,
   })
   readonly cleanFileForciblyEnable: Setting<boolean> = booleanSetting({
-    doc: 'false: only expired segments are deleted, and a full disk rejects sends instead. `ringledger configure` and a new Helm release write false.',
-    defaultValue: true,
+    doc: 'true: as in Apache RocketMQ, unconsumed messages are deleted when they expire, and earlier above diskSpaceCleanForciblyRatio. false: a full disk rejects sends instead.',
+    defaultValue: false,
+    isLive: true,
+  })
+  readonly deleteUnconsumedEnable: Setting<boolean> = booleanSetting({
+    doc: 'true: expired segments are deleted even if they have unconsumed messages, pending dead letters or open transactions.',
+    defaultValue: false,
     isLive: true,
   })
   readonly cleanResourceInterval: Setting<number> = integerSetting({

@@ -173,7 +173,7 @@ export const MODEL: Bug[] = bugSet('model', { oracle: 'model', seeds: 200 }, [
       [
         'packages/cli/src/commands/configure/configure.ts',
         "['cleanFileForciblyEnable', 'false'],",
-        '',
+        "['cleanFileForciblyEnable', 'true'],",
       ],
     ],
   },

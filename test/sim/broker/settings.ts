@@ -425,6 +425,7 @@ export function nodeSettingsOf(scenario: Scenario, node: number): NodeSettings {
     minimumFreeDiskBytes: 1,
     // Segments are deleted only when a disk fills up, which the nemesis decides.
     deleteWhen: '',
+    cleanFileForciblyEnable: true,
     cleanResourceInterval: 250,
     deleteCommitLogFilesInterval: 10,
     deleteConsumeQueueFilesInterval: 0,

@@ -207,7 +207,7 @@ class Sequence {
 
   /** With full disks, the consumed log is deleted and all consumers run. Nothing may be lost. */
   async #drainDisks(): Promise<void> {
-    // Shrinking may drop `configured`, and the default settings delete unconsumed messages.
+    // Shrinking may drop `configured`, and RocketMQ's rule deletes unconsumed messages.
     if (!this.#isConfigured) return
     for (const site of this.#sites) await this.#roll(site)
     // docs/operate/full-disk.md: "is unknown, and holds nothing back"

@@ -14,7 +14,7 @@ export const DELAY_LEVELS_MS: readonly number[] = [HOUR_MS, ...Array(16).fill(1_
 export const SEGMENT_BYTES: number = 16 * 1024
 export const CLEAN_INTERVAL_MS = 250
 
-/** What `ringledger configure` writes about full disks. Other clusters have the default. */
+/** What `ringledger configure` writes about full disks. Other clusters have RocketMQ's rule. */
 function configuredSettings(): Scenario['broker'] {
   const servers = ['10.0.0.1']
   const options = { dir: '', cluster: CLUSTER, group: 'broker-a', open: true }

@@ -55,11 +55,15 @@ export async function assertOutlivesLegacyLog(scene: Scene): Promise<void> {
 
 async function expireLegacyLog({ cluster, options }: Scene, id: string): Promise<void> {
   const directory = join(cluster.storeOf(id), 'commitlog')
+  const user = options.hasUsers ? ADMIN : undefined
+  // One consumer group has never finished the old log.
+  const body = Buffer.from('deleteUnconsumedEnable=true')
+  await ask(cluster.addressOf(id), signed({ code: RequestCode.UPDATE_BROKER_CONFIG, body }, user))
   const request = { code: RequestCode.DELETE_EXPIRED_COMMITLOG }
   const isDeleted = async (): Promise<true | undefined> => {
     const names = readdirSync(directory)
     for (const name of names) utimesSync(join(directory, name), 1, 1)
-    await ask(cluster.addressOf(id), signed(request, options.hasUsers ? ADMIN : undefined))
+    await ask(cluster.addressOf(id), signed(request, user))
     return names.length === 0 || undefined
   }
   await eventually(isDeleted, { what: `the deletion of the old log of ${id}`, pauseMs: 500 })

@@ -270,6 +270,11 @@ export const LOG_EVENTS = {
     meaning:
       "A topic's history cannot be read from the bucket. Its readers get an error and retry.",
   },
+  'retention.held': {
+    level: 'warn',
+    meaning:
+      'Unfinished messages keep expired segments, so the disk will fill up. Let their consumers catch up, or run the command that the text names.',
+  },
   'retention.blocked': {
     level: 'warn',
     meaning:

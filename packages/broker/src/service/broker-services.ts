@@ -57,6 +57,7 @@ import { TimerMover } from './producing/timers/timer-mover.ts'
 import { FollowerCheckBack } from './producing/transactions/follower-check-back.ts'
 import { Transactions } from './producing/transactions/transactions.ts'
 import { EntryRepair } from './storage/repair/entry-repair.ts'
+import { HoldSearch } from './storage/retention/hold-search.ts'
 import { SnapshotWriter } from './storage/retention/snapshot-writer.ts'
 import { TopicRetention } from './storage/retention/topic-retention.ts'
 import { ContinuousBackup } from './storage/tier/continuous-backup.ts'
@@ -131,8 +132,7 @@ export function brokerServices(context: WholeContext, report: BrokerReport): Bro
     new FollowerCheckBack(context, grpc.producers),
     context.recalls,
     ...timerServices(context, { pop, schedule, transactions }),
-    ...snapshotWriter(context),
-    context.retention,
+    ...logRetention(context, sliced),
     context.bucketProbe,
     ...Object.values(bucket),
     ...topicLifetimes(context),
@@ -229,9 +229,14 @@ function timerMigration(context: WholeContext, pop: PopService, scope: TermScope
   )
 }
 
+function logRetention(context: WholeContext, sliced: SlicedRequests): BrokerService[] {
+  const holds = new PerTerm((scope) => new HoldSearch(context, sliced, scope))
+  return [...snapshotWriter(context), holds, context.retention]
+}
+
 /** A plain log has no state records, so no snapshots of them either. */
 function snapshotWriter({ store, changes, role, clock, settings }: WholeContext): BrokerService[] {
   if (isPlain(settings)) return []
   const segmentBytes = settings.mappedFileSizeCommitLog
-  return [new SnapshotWriter({ store, changes, role, clock, segmentBytes })]
+  return [new SnapshotWriter({ store, changes, role, clock, settings, segmentBytes })]
 }

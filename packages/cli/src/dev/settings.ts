@@ -20,7 +20,6 @@ const DEFAULTS: Readonly<Record<string, string>> = {
   threads: 'folded',
   metricsExporterType: 'DISABLE',
   logLevel: 'warn',
-  cleanFileForciblyEnable: 'false',
   // There are no other replicas that could connect first.
   foundingWaitMs: '0',
   // A segment is filled with zeros at the start.

@@ -103,8 +103,12 @@ export async function settingWarnings(
     case 'cleanFileForciblyEnable': {
       if (value.toLowerCase() === 'false') return []
       const subject = 'disk usage above diskSpaceCleanForciblyRatio'
-      return await expiryWarnings(admin, addresses, { fileReservedTime: '0' }, options, subject)
+      const change = { fileReservedTime: '0', deletesUnconsumed: 'true' }
+      return await expiryWarnings(admin, addresses, change, options, subject)
     }
+    case 'deleteUnconsumedEnable':
+      if (value.toLowerCase() === 'false') return []
+      return await expiryWarnings(admin, addresses, { deletesUnconsumed: 'true' }, options)
     default:
       return []
   }

@@ -6,6 +6,7 @@ import { SEGMENT_BYTES } from '../../model/setup.ts'
 import type { Replica } from '../config-files.ts'
 import { type Case, type Drill, replicasOf } from '../drill.ts'
 
+const DELETES_BY_AGE = { deleteUnconsumedEnable: true }
 const KEEPS = { cleanFileForciblyEnable: false }
 const LARGE = { sizeBytes: SEGMENT_BYTES / 5 }
 /** Until a replica has looked at its disk. */
@@ -89,7 +90,7 @@ export const CASES: readonly Case[] = [
   {
     kind: 'diskFull',
     name: 'a backlog fills all disks, is consumed across a failover, and is deleted',
-    settings: KEEPS,
+    settings: { ...KEEPS, ...DELETES_BY_AGE },
     async run(drill) {
       const { broker, consumer, producer } = drill
       await producer.send(broker, 100, LARGE)

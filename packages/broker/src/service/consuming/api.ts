@@ -10,6 +10,7 @@ import type { Steps } from '../common/context/sliced-requests.ts'
 import { consumerLimitUsages, consumerStatus } from './admin/consumer-status.ts'
 import { lastingRejections } from './admin/rejection-report.ts'
 import { backlogSamples } from './backlog/backlog-samples.ts'
+import { releaseCommandOf } from './backlog/kept.ts'
 import type { StoreTimes } from './backlog/lag-samples.ts'
 import { addOtherMissed } from './backlog/message-accounting.ts'
 import { accountedTopicOf, readersOf } from './backlog/sources.ts'
@@ -54,7 +55,7 @@ export interface ConsumingApi {
   readonly consumers: Pick<Consumers, 'allRegistered' | 'of'>
   readonly offsets: Pick<
     ConsumerOffsets,
-    'duty' | 'flushSoon' | 'flushWithPositions' | 'pinnedGroup' | 'query' | 'update'
+    'duty' | 'flushSoon' | 'flushWithPositions' | 'pinnedGroup' | 'query' | 'sync' | 'update'
   > & { readonly stale: { readonly isRecent: boolean } }
   readonly locks: Pick<QueueLocks, 'anyHeld'>
   readonly longPolls: Pick<LongPolls, 'cancel'>
@@ -128,8 +129,21 @@ export class Consuming {
     return waitingFor(this.#context, topic, queueId, range)
   }
 
-  forEachBacklog(isWanted: (topic: string) => boolean, visit: (backlog: Backlog) => void): Steps {
-    return forEachBacklog(this.#context, isWanted, visit)
+  forEachBacklog(
+    isWanted: (topic: string) => boolean,
+    visit: (backlog: Backlog) => void,
+    options?: { skipsUnread: boolean },
+  ): Steps {
+    return forEachBacklog(this.#context, isWanted, visit, options)
+  }
+
+  /** For a POP retry topic or a lite topic, the one that the application knows. */
+  accountedTopicOf(name: string, group: string): string {
+    return accountedTopicOf(this.#context, name, group)
+  }
+
+  releaseCommandOf(topic: string, group: string): string {
+    return releaseCommandOf(this.#context, topic, group)
   }
 
   /** For messages that were lost before the consumer group reached them. */

@@ -9,7 +9,14 @@ export type { BlockedSegments } from './retention/retention.ts'
 export interface StorageApi {
   readonly retention: Pick<
     Retention,
-    'addMover' | 'blocked' | 'obstacle' | 'takeGiveUpPosition' | 'usedRatios'
+    | 'addMover'
+    | 'blocked'
+    | 'diskFullInMs'
+    | 'fullDiskAdvice'
+    | 'holders'
+    | 'obstacle'
+    | 'takeGiveUpPosition'
+    | 'usedRatios'
   >
   readonly bucketProbe: Pick<BucketProbe, 'check'>
 }

@@ -108,6 +108,11 @@ export class ConsumeQueue {
     return Math.min(logged, this.#storage.historyFirstOffset(this.topic, this.queueId))
   }
 
+  /** The bucket has or will get the messages from here on. Infinity without a history. */
+  get historyFirstOffset(): number {
+    return this.#storage.historyFirstOffset(this.topic, this.queueId)
+  }
+
   /** Whether only the bucket has the message at this offset. */
   isInHistory(queueOffset: number): boolean {
     const first = this.#storage.historyFirstOffset(this.topic, this.queueId)

@@ -384,6 +384,8 @@ function diskState({ retention, settings }: Needs<'retention' | 'settings'>): St
     commitLogDiskRatio: log,
     commitLogDiskRatio_: new Map([[settings.storePathDLedgerCommitLog, log]]),
     consumeQueueDiskRatio: rest,
+    retentionHolders: retention.holders.length > 0 ? retention.holders : undefined,
+    diskFullInMs: retention.diskFullInMs,
     commitLogDirCapacity: `Total : ${sizeText(totalBytes)}, Free : ${sizeText(freeBytes)}.`,
   }
 }

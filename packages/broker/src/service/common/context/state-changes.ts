@@ -8,6 +8,7 @@ import { assert, type Clock, type ErrorCode, indivisible, LedgerError } from '@r
 import {
   encodeStateMessage,
   isHistoryRecord,
+  isKeptPositionRecord,
   type LatestTables,
   offsetsDeletedBy,
   type PairFilter,
@@ -183,6 +184,7 @@ export class StateChanges implements BrokerService {
     const isForRetention =
       FREES_SPACE.has(record.kind) ||
       (record.kind === 'offsets' && clock.monotonicMs() < this.#offsetsUrgentUntilMs) ||
+      isKeptPositionRecord(record) ||
       isHistoryRecord(record)
     const onAppended = (result: AppendResult): void => this.#onAppended(result, onDone)
     if (!port.append(-1, message, onAppended, isForRetention ? 'retention' : 'record')) return BUSY

@@ -186,7 +186,7 @@ export function appendMessage(
 }
 
 /** The error for the client. Producers try another broker after 14, 2 and 1, but not after 13. */
-export function appendFailure(code: ErrorCode): RequestError {
+export function appendFailure(code: ErrorCode, fullDiskAdvice = ''): RequestError {
   switch (code) {
     case 'BUSY':
       return new RequestError(
@@ -207,7 +207,7 @@ export function appendFailure(code: ErrorCode): RequestError {
     case 'DISK_FULL':
       return new RequestError(
         ResponseCode.SERVICE_NOT_AVAILABLE,
-        'service not available now, the disk is full',
+        `service not available now, the disk is full${fullDiskAdvice && `: ${fullDiskAdvice}`}`,
       )
     default:
       return new RequestError(ResponseCode.SYSTEM_ERROR, `the message was not stored: ${code}`)

@@ -216,7 +216,10 @@ function fillDisk(broker) {
 }
 
 test('retention moves a stuck timer message, and deletes its segment', (t) => {
-  const broker = leader(t, { mappedFileSizeCommitLog: SEGMENT_BYTES })
+  const broker = leader(t, {
+    mappedFileSizeCommitLog: SEGMENT_BYTES,
+    cleanFileForciblyEnable: true,
+  })
   const heal = injectDefect((_, topic) => topic === 'T')
   t.after(heal)
   send(broker, 'bad', { TIMER_DELAY_SEC: 1 })
@@ -229,7 +232,10 @@ test('retention moves a stuck timer message, and deletes its segment', (t) => {
 })
 
 test('a timer message that cannot be moved keeps its segment, until it is given up', (t) => {
-  const broker = leader(t, { mappedFileSizeCommitLog: SEGMENT_BYTES })
+  const broker = leader(t, {
+    mappedFileSizeCommitLog: SEGMENT_BYTES,
+    cleanFileForciblyEnable: true,
+  })
   t.after(injectDefect((body) => body === 'bad'))
   sendAll({ TIMER_DELAY_SEC: 3_600 })(broker)
   fillDisk(broker)

@@ -33,7 +33,7 @@ const handleMessageAccounting: SlicedHandler = function* ({ caller, code, ext },
   const isComplete = refreshLag(context)
   const topics: TopicAccounting[] = []
   for (const account of yield* accountsOf(context, group, listed)) {
-    topics.push(yield* withExpiry(account, context))
+    topics.push(yield* withExpiry(account, group, context))
     yield
   }
   const cluster = context.settings.brokerClusterName
@@ -61,7 +61,7 @@ export function* accountingRow(
       row = row.with(-1, (row.at(-1) as number) + unconsumedIn(account.totals))
       continue
     }
-    const one = yield* withExpiry(account, context)
+    const one = yield* withExpiry(account, group, context)
     const stranded = one.stranded.reduce((sum, { messages }) => sum + messages, 0)
     const backlog = account.nextMessages
       .filter(({ queue }) => queue.topic === one.topic)
@@ -78,6 +78,7 @@ export function* accountingRow(
 
 function* withExpiry(
   { totals, nextMessages }: Account,
+  group: string,
   context: ConsumingContext,
 ): Steps<TopicAccounting> {
   let expiry: Expiry | undefined
@@ -89,7 +90,7 @@ function* withExpiry(
       ),
     )
     for (const [index, { queue }] of some.entries()) {
-      expiry = earlierExpiry(context, expiry, queue, times[index] as number)
+      expiry = earlierExpiry(context, expiry, queue, group, times[index] as number)
     }
     yield
   }

@@ -101,7 +101,7 @@ function* expiryOf(
       queue.deleted ? -1 : storedAtMs(context, times, queue, group, 'next', offset),
     )
     if (storedMs === undefined) return undefined
-    expiry = earlierExpiry(context, expiry, queue, storedMs)
+    expiry = earlierExpiry(context, expiry, queue, group, storedMs)
     yield
   }
   return expiry

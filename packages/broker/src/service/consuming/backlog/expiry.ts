@@ -1,23 +1,30 @@
 /** How long retention still keeps a consumer group's unconsumed messages. */
 import type { Expiry } from '@ringledger/protocol'
+import { keepsUnconsumed } from '@ringledger/settings'
 import { historyRetentionMs, retentionMs, type TopicConfig } from '@ringledger/store/state'
 import type { QueueView } from '../../common/context/store-view.ts'
 import type { Needs } from '../context.ts'
+import { isKeptFor } from './kept.ts'
 
 const HOUR_MS = 3_600_000
 
-/** The earlier of `known` and the expiry of a message of this queue. A full disk may be sooner. */
+/** The earlier of `known` and the expiry of a message of this queue, if it has one. */
 export function earlierExpiry(
-  context: Needs<'clock' | 'settings' | 'store'>,
+  context: Needs<'clock' | 'consumers' | 'offsets' | 'settings' | 'store'>,
   known: Expiry | undefined,
   queue: QueueView,
+  group: string,
   storedMs: number,
 ): Expiry | undefined {
   if (storedMs <= 0) return known
-  const periodMs = retentionPeriodMs(
-    context.settings.fileReservedTime,
-    context.store.state.topics.get(queue.topic),
-  )
+  const { settings, store } = context
+  const isKept = (): boolean => isKeptFor(context, queue, group)
+  const hours =
+    keepsUnconsumed(settings) && store.reads.blocking('first offset', isKept)
+      ? Number.POSITIVE_INFINITY
+      : settings.fileReservedTime
+  const periodMs = retentionPeriodMs(hours, store.state.topics.get(queue.topic))
+  if (!Number.isFinite(periodMs)) return known
   const leftMs = Math.max(0, Math.min(periodMs, storedMs + periodMs - context.clock.wallMs()))
   return known !== undefined && known.leftMs <= leftMs ? known : { leftMs, retentionMs: periodMs }
 }

@@ -287,8 +287,16 @@ test('the numbers are exact only for a known subscription without a filter', (t)
   assert.equal(accountOf(broker, '%RETRY%G').isUpperBound, false)
 })
 
-test('the time left is that of the oldest unconsumed message, stranded or not', (t) => {
+test('by default an unconsumed message expires only by the retention time of its topic', (t) => {
   const broker = leader(t, { fileReservedTime: 10 })
+  send(broker, 1)
+  assert.equal(accountOf(broker).expiry, undefined)
+  setTopic(broker, { attributes: { 'retention.time': '20h' } })
+  assert.deepEqual(accountOf(broker).expiry, { leftMs: 20 * HOUR_MS, retentionMs: 20 * HOUR_MS })
+})
+
+test('the time left is that of the oldest unconsumed message, stranded or not', (t) => {
+  const broker = leader(t, { fileReservedTime: 10, deleteUnconsumedEnable: true })
   assert.equal(accountOf(broker).expiry, undefined)
   send(broker, 1, 1)
   broker.advance(3 * HOUR_MS)
@@ -354,7 +362,7 @@ test('a consumer group without retry queues skips what it sends back', (t) => {
 })
 
 test('the summaries and the metrics of the leader have the same numbers', (t) => {
-  const broker = leader(t, { fileReservedTime: 10 })
+  const broker = leader(t, { fileReservedTime: 10, deleteUnconsumedEnable: true })
   send(broker, 2)
   deleteLog(broker)
   send(broker, 3)

@@ -59,7 +59,8 @@ function reports(broker, topic) {
     groupList: cell(ask(Code.GET_CONSUMER_GROUP_SUMMARIES), 'G'),
     readerList: cell(ask(Code.GET_CONSUMER_GROUP_SUMMARIES, { topic }), 'G'),
     topicList: cell(ask(Code.GET_TOPIC_SUMMARIES), topic),
-    deletion: ask(Code.GET_EXPIRING_MESSAGES, { fileReservedTime: 0 }).unconsumed.total,
+    deletion: ask(Code.GET_EXPIRING_MESSAGES, { fileReservedTime: 0, deletesUnconsumed: true })
+      .unconsumed.total,
   }
 }
 

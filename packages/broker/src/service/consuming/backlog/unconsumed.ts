@@ -2,7 +2,14 @@
  * Finds the stored messages that someone has yet to consume, before an operator deletes any. It
  * includes the queues that no consumer group reads. Invariant: in doubt, a message is unconsumed.
  */
-import { isSystemTopic, ResponseCode, SystemTopic, topicsOfNames } from '@ringledger/protocol'
+import {
+  isReaderName,
+  isSystemTopic,
+  publicNameOf,
+  ResponseCode,
+  SystemTopic,
+  topicsOfNames,
+} from '@ringledger/protocol'
 import type { OffsetRange } from '@ringledger/store/state'
 import { requireServing } from '../../common/context/change-responses.ts'
 import { RequestError } from '../../common/context/request.ts'
@@ -12,6 +19,7 @@ import type { TermScope } from '../../common/context/term.ts'
 import { isLiteParent, namesIn } from '../../common/topics/lite-names.ts'
 import type { ConsumingContext } from '../context.ts'
 import { nextOffset, oldestUnconsumed, openPopsIn } from './consumer-lag.ts'
+import { isKeptFor } from './kept.ts'
 import { consumedTopics, knownGroups, readersOf } from './sources.ts'
 
 const READABLE_SYSTEM_TOPICS: ReadonlySet<string> = new Set([
@@ -28,6 +36,8 @@ export interface Backlog {
   /** Empty if no consumer group reads the queue. */
   readonly group: string
   readonly oldestOffset: number
+  /** Retention keeps the messages from here on, without hidden ones. Undefined if it keeps none. */
+  readonly keptOffset: number | undefined
   /** The unconsumed messages below this queue offset. */
   countBelow(offset: number): number
 }
@@ -37,12 +47,13 @@ export function* forEachBacklog(
   context: ConsumingContext,
   isWanted: (topic: string) => boolean,
   visit: (backlog: Backlog) => void,
+  { skipsUnread }: { skipsUnread: boolean } = { skipsUnread: false },
 ): Steps {
-  const { queues } = context.store
+  const { queues, state } = context.store
   const { scope } = context.role
   requireKnownPops(context, scope)
   const visited = new Set<string>()
-  function* visitTopic(name: string, group: string): Steps {
+  function* visitTopic(name: string, group: string, isForeign = false): Steps {
     visited.add(name)
     yield
     // Retention itself keeps what is pending in the broker's own queues.
@@ -50,23 +61,28 @@ export function* forEachBacklog(
     if (!isWanted(namesIn(name)?.parent ?? name)) return
     const ofTopic = queuesOf(queues, name)
     for (const queue of ofTopic) {
+      if (queue.maxOffset === 0) continue
       yield* loaded(context, () => {
-        const backlog = queue.deleted ? undefined : backlogOf(context, queue, group)
+        const backlog = queue.deleted ? undefined : backlogOf(context, queue, group, isForeign)
         if (backlog !== undefined) visit(backlog)
       })
       yield
     }
   }
   // Offsets without a consumer group count too: they were cloned or kept for a later one.
-  for (const group of yield* knownGroups(context)) {
+  const groups = yield* knownGroups(context)
+  for (const { group } of state.derived.readerPairs) groups.add(group)
+  for (const group of groups) {
     for (const { sources } of yield* consumedTopics(context, group)) {
-      for (const { name } of sources) yield* visitTopic(name, group)
+      for (const { name, kind } of sources) yield* visitTopic(name, group, kind === 'foreign')
     }
   }
   const names: string[] = []
-  queues.forEachEnd((name, _queueId, maxOffset) => {
-    if (maxOffset > 0) names.push(name)
-  })
+  if (!skipsUnread) {
+    queues.forEachEnd((name, _queueId, maxOffset) => {
+      if (maxOffset > 0) names.push(name)
+    })
+  }
   for (const name of names) {
     if (visited.has(name) || needsNoReader(context, name)) yield
     else yield* visitTopic(name, '')
@@ -94,16 +110,24 @@ function backlogOf(
   context: ConsumingContext,
   queue: QueueView,
   group: string,
+  isForeign: boolean,
 ): Backlog | undefined {
   const { topic: name, queueId, minOffset, maxOffset } = queue
   const isTracked = group !== '' && !context.consumers.of(group).keepsOwnOffsets
   const oldestOffset = isTracked ? oldestUnconsumed(context, queue, group) : minOffset
   if (oldestOffset === undefined || oldestOffset >= maxOffset) return undefined
   const next = isTracked ? nextOffset(context, queue, group) : minOffset
-  const countBelow = (offset: number): number =>
-    context.offsets.missed.unfinishedIn(queue, group, next, offset) +
-    openPopsIn(context, { topic: name, group, queueId }, oldestOffset, Math.min(offset, next))
-  return { queue, topic: namesIn(name)?.parent ?? name, group, oldestOffset, countBelow }
+  const countBelow = (offset: number): number => {
+    // The offsets of its consumer group follow the slowest reader, and so count the same messages.
+    if (isReaderName(group)) return 0
+    const end = Math.min(offset, next)
+    const popped = openPopsIn(context, { topic: name, group, queueId }, oldestOffset, end)
+    return popped + context.offsets.missed.unfinishedIn(queue, group, next, offset)
+  }
+  const isKept = isTracked && !isForeign && isKeptFor(context, queue, group)
+  const keptOffset = isKept ? Math.max(oldestOffset, minOffset) : undefined
+  const topic = namesIn(name)?.parent ?? name
+  return { queue, topic, group: publicNameOf(group), oldestOffset, keptOffset, countBelow }
 }
 
 /** The consumer groups that have not consumed these messages, each with the first that it lacks. */

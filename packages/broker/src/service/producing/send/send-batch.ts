@@ -36,7 +36,7 @@ export function sendBatch(
   queueId: number,
   pending: PendingSend,
   context: Needs<
-    'respond' | 'connections' | 'guard' | 'port' | 'settings' | 'storeHost' | 'topics'
+    'connections' | 'guard' | 'port' | 'respond' | 'retention' | 'settings' | 'storeHost' | 'topics'
   >,
 ): undefined {
   const { body, ticket, properties, onStored } = pending
@@ -58,7 +58,7 @@ export function sendBatch(
     let queueOffset = Number.POSITIVE_INFINITY
     try {
       for (const result of results) {
-        if (!result.ok) throw appendFailure(result.code)
+        if (!result.ok) throw appendFailure(result.code, context.retention.fullDiskAdvice)
         physicalOffsets.push(result.physicalOffset)
         queueOffset = Math.min(queueOffset, result.queueOffset)
       }

@@ -446,7 +446,7 @@ function routeAndAppend(
     places?.settle(result.ok)
     if (!result.ok) context.lightQueues.release(newLightQueues)
     try {
-      if (!result.ok) throw appendFailure(result.code)
+      if (!result.ok) throw appendFailure(result.code, context.retention.fullDiskAdvice)
       const { queueOffset, physicalOffset } = result
       onStored({ queueId, queueOffset, physicalOffsets: [physicalOffset], uniqueKey, recallHandle })
     } catch (error) {

@@ -18,7 +18,7 @@ const HOUR_MS = 3_600_000
 /** Writes five segments; `write` sends what else is in the first one. */
 function fullDisk(t: TestContext, write: (broker: TestBroker) => void): TestBroker {
   const settings = { mappedFileSizeCommitLog: SEGMENT_BYTES, recallMessageEnable: true }
-  const broker = leader(t, settings)
+  const broker = leader(t, { ...settings, cleanFileForciblyEnable: true })
   write(broker)
   while (broker.port.endPosition < 5 * SEGMENT_BYTES) {
     send(broker, 'x'.repeat(2000), { UNIQ_KEY: 'X' }, 'Other', 0)

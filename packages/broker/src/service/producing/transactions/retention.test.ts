@@ -24,7 +24,10 @@ const NEARLY_FULL = { log: 0.88, rest: 0.1 }
 
 /** Five segments; `write` sends what else is in the first one. */
 function withLog(t: TestContext, write: (broker: TestBroker) => void): TestBroker {
-  const broker = transactionLeader(t, { mappedFileSizeCommitLog: SEGMENT_BYTES })
+  const broker = transactionLeader(t, {
+    mappedFileSizeCommitLog: SEGMENT_BYTES,
+    cleanFileForciblyEnable: true,
+  })
   write(broker)
   for (let count = 1; count <= 5; count++) {
     broker.segments.push({ endPosition: count * SEGMENT_BYTES, modifiedMs: broker.clock.wallMs() })

@@ -158,8 +158,24 @@ test('only the leader finds the position, and it applies only to its broker grou
   assert.notEqual(broker.request({ code: Code.GET_CONSUMED_POSITION }).code, 0)
 })
 
+test('by default a change costs messages only if it asks for their deletion', (t) => {
+  const { broker, ask } = withBacklog(t)
+  for (const one of pop(broker, { maxMsgNums: '5' }).slice(2)) ack(broker, one)
+  broker.agent.context.settings.fileReservedTime = 1
+  for (const [change, count] of [
+    [{}, 0],
+    [{ fileReservedTime: '0' }, 0],
+    [{ deletesUnconsumed: 'true' }, 7],
+    [{ fileReservedTime: '0', deletesUnconsumed: 'true' }, 17],
+    [{ topic: 'T', attributes: '+retention.time=90m' }, 7],
+  ]) {
+    assert.equal(ask(Code.GET_EXPIRING_MESSAGES, change).unconsumed.total, count)
+  }
+})
+
 test('a shorter retention period counts the older messages that are waiting or in flight', (t) => {
   const { broker, ask } = withBacklog(t)
+  broker.agent.context.settings.deleteUnconsumedEnable = true
   for (const one of pop(broker, { maxMsgNums: '5' }).slice(2)) ack(broker, one)
   for (const [change, count] of [
     [{}, 0],

@@ -6,48 +6,49 @@
 import { firstNotBefore } from '@ringledger/base'
 import {
   extLong,
+  isDlqTopic,
   jsonBody,
   RequestCode,
   ResponseCode,
   requireExt,
   SystemTopic,
 } from '@ringledger/protocol'
-import { orWhenCorrupt } from '@ringledger/store'
+import { keepsUnconsumed } from '@ringledger/settings'
 import { changedAttributes } from '../../common/configs/admin-topic-attributes.ts'
 import { RequestError, SUCCESS } from '../../common/context/request.ts'
-import { loaded, type Steps, sorted } from '../../common/context/sliced-requests.ts'
+import { type Steps, sorted } from '../../common/context/sliced-requests.ts'
 import { type QueueView, unitOf } from '../../common/context/store-view.ts'
 import { type Backlog, retentionPeriodMs } from '../../consuming/api.ts'
 import type { AnyHandler, Handler, SlicedHandler, StorageContext } from '../context.ts'
+import type { Holder, OnHold } from './holds.ts'
+import { type HoldOf, searchHolds } from './oldest-messages.ts'
 
 /** The largest counts that a response names. Its total covers all. */
 const MAX_ROWS = 20
+const FOREVER = Number.POSITIVE_INFINITY
+
+/** These segments have not expired, so even a reader that retention does not wait for keeps them. */
+const anyHoldOf: HoldOf = ({ topic, group, oldestOffset }) => ({
+  offset: oldestOffset,
+  holder: { kind: 'consumerGroup', topic, group },
+})
 
 /** `ignoredTopics` do not hold the log back. The response counts their messages instead. */
 const handleConsumedPosition: SlicedHandler = function* ({ ext }, context) {
-  const { retention, store } = context
   const ignored = new Set(ext.ignoredTopics?.split(','))
-  // A message that moves to another queue during the search arrives beyond this position.
-  let position = store.dispatchedPosition
-  let holder: { topic: string; group: string } | undefined
-  const holdAt = (at: number, topic: string, group: string): void => {
+  let position = Number.POSITIVE_INFINITY
+  let holder: Omit<Holder, 'kind'> | undefined
+  const hold: OnHold = (at, { topic, group }) => {
     if (at < position) [position, holder] = [at, { topic, group }]
   }
-  holdAt(
-    yield* loaded(context, () => retention.openTransactionPosition),
-    SystemTopic.TRANS_HALF,
-    '',
-  )
-  yield* context.consuming.forEachBacklog(
-    (topic) => !ignored.has(topic),
-    ({ queue, topic, group, oldestOffset }) => {
-      const offset = Math.max(oldestOffset, queue.loggedMinOffset)
-      if (offset < queue.maxOffset) holdAt(positionOf(context, queue, offset), topic, group)
-    },
-  )
+  const options = { isWanted: (topic: string) => !ignored.has(topic), skipsUnread: false }
+  const searchedTo = yield* searchHolds(context, anyHoldOf, hold, options)
   // Its consumers are turned away, so their topics are unknown.
-  for (const group of context.subscriptionGroups.rejected()) holdAt(0, '', group)
-  const { endPosition, isAll } = retention.segmentsBelow(position)
+  for (const group of context.subscriptionGroups.rejected()) {
+    hold(0, { kind: 'consumerGroup', topic: '', group })
+  }
+  if (searchedTo <= position) [position, holder] = [searchedTo, undefined]
+  const { endPosition, isAll } = context.retention.segmentsBelow(position)
   const unconsumed = yield* count(
     context,
     (topic) => ignored.has(topic),
@@ -55,15 +56,6 @@ const handleConsumedPosition: SlicedHandler = function* ({ ext }, context) {
   )
   const body = jsonBody({ position: endPosition, holder: isAll ? undefined : holder, unconsumed })
   return { code: ResponseCode.SUCCESS, body }
-}
-
-/** A corrupt unit must not make a message look newer, so it holds back the whole log. */
-function positionOf({ store }: StorageContext, queue: QueueView, offset: number): number {
-  const unit = unitOf(queue, offset)
-  const isIntact =
-    unit !== undefined &&
-    orWhenCorrupt(-1, () => store.reader.sizeAt(unit.physicalOffset)) === unit.sizeBytes
-  return isIntact ? unit.physicalOffset : 0
 }
 
 /** The first queue offset whose message is at or after the position. */
@@ -74,9 +66,9 @@ function offsetAt(queue: QueueView, position: number): number {
 }
 
 /**
- * Counts what would have expired now with another `fileReservedTime`, or with a change to the
- * `attributes` of one `topic`, or if that `isDeleted`. It is an upper bound, because segments and
- * packs expire as a whole, and filters are not applied.
+ * Counts what would have expired now with another `fileReservedTime`, or if retention
+ * `deletesUnconsumed`, or with a change to the `attributes` of one `topic`, or if that `isDeleted`.
+ * It is an upper bound, because segments and packs expire as a whole, and filters are not applied.
  */
 const handleExpiringMessages: SlicedHandler = function* ({ ext }, context) {
   const { clock, settings, store } = context
@@ -96,18 +88,19 @@ const handleExpiringMessages: SlicedHandler = function* ({ ext }, context) {
   const changed = current && {
     attributes: changedAttributes(current.attributes, ext.attributes ?? ''),
   }
-  const isShorter = (topic: string): boolean => {
-    const config = store.state.topics.get(topic)
-    const beforeMs = retentionPeriodMs(settings.fileReservedTime, config)
-    return retentionPeriodMs(hours, changed ?? config) < beforeMs
-  }
-  // A change costs nothing of a topic whose period stays, so its history need not be searched.
-  const isChange = ext.topic !== undefined || ext.fileReservedTime !== undefined
-  const isWanted = (topic: string): boolean =>
-    !isChange || (topic === (ext.topic ?? topic) && isShorter(topic))
+  const isChange = ['topic', 'fileReservedTime', 'deletesUnconsumed'].some((name) => name in ext)
+  const keeps = keepsUnconsumed(settings)
   const wallMs = clock.wallMs()
-  const unconsumed = yield* count(context, isWanted, ({ queue, topic }) => {
-    const periodMs = retentionPeriodMs(hours, changed ?? store.state.topics.get(topic))
+  const isWanted = (topic: string): boolean => topic === (ext.topic ?? topic)
+  const unconsumed = yield* count(context, isWanted, ({ queue, topic, group, keptOffset }) => {
+    const isPending = isDlqTopic(topic) || topic === SystemTopic.TRANS_CHECK_MAX_TIME
+    const isKept = keeps && (keptOffset !== undefined || (group === '' && isPending))
+    const config = store.state.topics.get(topic)
+    const beforeMs = retentionPeriodMs(isKept ? FOREVER : settings.fileReservedTime, config)
+    const staysKept = isKept && ext.deletesUnconsumed !== 'true'
+    const periodMs = retentionPeriodMs(staysKept ? FOREVER : hours, changed ?? config)
+    // A change costs nothing of a topic whose period stays, so its history need not be searched.
+    if (periodMs >= (isChange ? beforeMs : FOREVER)) return 0
     return periodMs <= 0
       ? queue.maxOffset
       : store.history.offsetByTime(queue, wallMs - periodMs, 'lower')

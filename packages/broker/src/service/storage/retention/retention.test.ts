@@ -24,11 +24,12 @@ function send(broker: TestBroker): void {
   assert.equal(response?.code, ResponseCode.SUCCESS)
 }
 
-/** A leader that has written five segments, one an hour, the first at `hour` o'clock. */
+/** A leader with RocketMQ's rules that has written five segments, one an hour, the first at `hour` o'clock. */
 function started(t: TestContext, override: Partial<NodeSettings> = {}): TestBroker {
   const broker = new TestBroker({
     mappedFileSizeCommitLog: SEGMENT_BYTES,
     deleteWhen: '23',
+    cleanFileForciblyEnable: true,
     ...override,
   })
   t.after(() => broker.close())

@@ -1,19 +1,30 @@
 /**
  * Deletes the oldest log segments by RocketMQ's rules: at the hour `deleteWhen`, when the disk
  * fills up, or on an administrator's request. It then deletes the corresponding consume queue and
- * key index files. Each replica decides by its own clock and disk. Invariants: nothing is deleted
- * that recovery, a topic's history or a replica with a reset log needs; an open transaction is
- * deleted only if the disk is full; the active segment is never deleted; a segment is hidden from
- * readers before it is deleted.
+ * key index files. Each replica decides by its own clock and disk, up to the kept position that the
+ * leader has found. Invariants: unless a setting or an administrator says so, no unfinished message
+ * is deleted; nothing is deleted that recovery, a topic's history or a replica with a reset log
+ * needs; the active segment is never deleted; a segment is hidden from readers before it
+ * is deleted.
  */
 
 import type { Clock, EventLog } from '@ringledger/base'
 import { MAX_PENDING_REMOVALS } from '@ringledger/io/readers'
-import type { DeletionObstacle } from '@ringledger/protocol'
-import type { NodeSettings } from '@ringledger/settings'
-import type { StateRecord } from '@ringledger/store/state'
+import type { DeletionObstacle, RetentionHolder } from '@ringledger/protocol'
+import { keepsUnconsumed, type NodeSettings } from '@ringledger/settings'
+import { isKeptPositionMaintained, keptPositionIn, type StateRecord } from '@ringledger/store/state'
+import type { MetricSamples } from '../../../metrics/samples.ts'
+import type { RoleName } from '../../../shared/core-port-api.ts'
+import { diskUsageOf } from '../../../shared/disk-state.ts'
 import type { BrokerService } from '../../common/context/broker-service.ts'
 import { entryStoreTime, type StoreView } from '../../common/context/store-view.ts'
+import {
+  type FoundHolds,
+  growthBytesPerMs,
+  holdersOf,
+  holderText,
+  timeUntilFullMs,
+} from './hold-report.ts'
 import type { Mover } from './holds.ts'
 import type { LogSegment, LogSegments } from './log-segments.ts'
 import { QueueCleaner } from './queue-cleaner.ts'
@@ -79,6 +90,15 @@ export class Retention implements BrokerService {
   #blocked: BlockedSegments | undefined
   #abandonPosition = 0
   #isHeldByPop = false
+  /** The first segment that was due in the last round has an unfinished message. */
+  #isUnconsumed = false
+  /** This round wants space, or an administrator has asked for it. */
+  #isPressed = false
+  /** Another replica is the leader. */
+  #isLed = false
+  #lastFound: FoundHolds | undefined
+  #holders: readonly RetentionHolder[] = []
+  #growthBytesPerMs = 0
 
   constructor(dependencies: RetentionDependencies) {
     this.#dependencies = dependencies
@@ -128,9 +148,72 @@ export class Retention implements BrokerService {
 
   /** A reset makes consumed messages unconsumed again. */
   onRecord({ kind }: StateRecord): void {
-    if (kind !== 'resetOffset' || this.#consumed.position === 0) return
+    if (kind !== 'resetOffset') return
+    this.#lastFound &&= { ...this.#lastFound, keptPosition: 0, consumedPosition: 0 }
+    if (this.#consumed.position === 0) return
     this.#consumed = { position: 0, rounds: 0 }
     this.#ends = []
+  }
+
+  onFound(found: FoundHolds): void {
+    this.#lastFound = found
+  }
+
+  onRole(role: RoleName, _term: number, leaderId: string): void {
+    this.#isLed = role !== 'leader' && leaderId !== ''
+  }
+
+  stop(): void {
+    this.#lastFound = undefined
+  }
+
+  /** Undefined unless this replica is the leader, and has searched in this term. */
+  get #found(): FoundHolds | undefined {
+    return keepsUnconsumed(this.#dependencies.settings) ? this.#lastFound : undefined
+  }
+
+  /** On the leader: who kept expired segments in the last round, oldest first. */
+  get holders(): readonly RetentionHolder[] {
+    return this.#found === undefined ? [] : this.#holders
+  }
+
+  /** Undefined unless expired segments are kept and the log grows. */
+  get diskFullInMs(): number | undefined {
+    if (this.holders.length === 0) return undefined
+    const { settings } = this.#dependencies
+    const usage = diskUsageOf(settings.storePathDLedgerCommitLog)
+    return timeUntilFullMs(usage, this.#growthBytesPerMs, settings)
+  }
+
+  /** For a rejected send: why retention does not free the disk, and what does. */
+  get fullDiskAdvice(): string {
+    const [holder] = this.holders
+    return holder === undefined ? 'run "mqadmin doctor" for the cause' : holderText(holder)
+  }
+
+  measure(samples: MetricSamples): void {
+    for (const { kind, group, topic, keptBytes } of this.holders) {
+      samples.add('ringledger_retention_kept_bytes', keptBytes, kind, group, topic)
+    }
+    const leftMs = this.diskFullInMs
+    if (leftMs !== undefined) samples.add('ringledger_retention_disk_full_seconds', leftMs / 1_000)
+  }
+
+  /**
+   * Under a leader that deletes unconsumed messages, the kept position stands still. A follower
+   * then keeps them only while it has the space.
+   */
+  get #keeps(): boolean {
+    const { settings, store } = this.#dependencies
+    const isOverruled = this.#isLed && this.#isPressed && !isKeptPositionMaintained(store.state)
+    return keepsUnconsumed(settings) && !isOverruled
+  }
+
+  /** Unfinished messages allow deletion up to here. */
+  get #keptPosition(): number {
+    if (!this.#keeps) return Number.POSITIVE_INFINITY
+    const position = this.#found?.keptPosition ?? keptPositionIn(this.#dependencies.store.state)
+    return Math.max(position, this.#consumed.position)
   }
 
   /** The whole segments below a position. `isAll`: only the one that is being written follows. */
@@ -205,6 +288,7 @@ export class Retention implements BrokerService {
     this.#blocked = undefined
     this.#abandonPosition = 0
     this.#isHeldByPop = false
+    this.#isUnconsumed = false
     this.obstacle = ''
     this.awaitedPackPosition = 0
     const { log, rest } = this.#dependencies.usedRatios()
@@ -221,6 +305,8 @@ export class Retention implements BrokerService {
     if (isManual) this.#manualRounds -= 1
     if (this.#consumed.rounds > 0) this.#consumed.rounds -= 1
     else this.#consumed.position = 0
+    this.#isPressed = lacksSpace || isManual
+    this.#reviewHolds(isUrgent, lacksSpace)
     // Paused consumers cannot catch up, so only a lack of space is a reason to delete.
     const isDaily = isHour(settings.deleteWhen, hour) && !settings.pauseConsumption
     const deletesExpired = lacksSpace || isManual || isDaily
@@ -234,8 +320,40 @@ export class Retention implements BrokerService {
     this.#logStuck()
   }
 
+  /**
+   * At any hour, so that operators learn of a holder early, and so that messages have moved when a
+   * follower wants to delete.
+   */
+  #reviewHolds(isUrgent: boolean, lacksSpace: boolean): void {
+    const { clock, log, store } = this.#dependencies
+    const found = this.#found
+    const [before] = this.holders
+    this.#holders = []
+    if (found === undefined || this.segmentsBelow(found.keptPosition).isAll) return
+    const { complete, expiredMs } = this.#ages()
+    this.#holders = holdersOf(found.holds, complete, expiredMs, lacksSpace)
+    this.#growthBytesPerMs = growthBytesPerMs(complete, store.dispatchedPosition, clock.wallMs())
+    const [holder] = this.#holders
+    if (holder !== undefined && holder.command !== before?.command) {
+      log(`retention: ${holderText(holder)}`, 'retention.held', { position: found.keptPosition })
+    }
+    const { packedTo } = store.state.history
+    const movable = this.#dueEnds(isUrgent, true).filter(
+      (end) => end <= Math.min(found.consumedPosition, packedTo),
+    )
+    this.#block(movable, Math.min(store.deletableTo, found.keptPosition), isUrgent)
+  }
+
+  #block(ends: readonly number[], limit: number, isUrgent: boolean): void {
+    const fromPosition =
+      ends.findLast((end) => end <= limit) ?? this.#dependencies.store.logFirstPosition
+    const endPositions = ends.filter((end) => end > limit)
+    if (endPositions.length > 0) this.#blocked = { fromPosition, endPositions, isUrgent }
+  }
+
   #findObstacle(): DeletionObstacle {
     const { store, segments } = this.#dependencies
+    if (this.#isUnconsumed) return 'unconsumed'
     if (this.#isHeldByPop) return 'pops'
     if (this.#abandonPosition > 0) return 'transactions'
     const blockedEnd = this.#blocked?.endPositions[0]
@@ -248,7 +366,10 @@ export class Retention implements BrokerService {
   /** Oldest first, up to the first segment that must stay. */
   #choose(isUrgent: boolean, deletesExpired: boolean): void {
     const { settings, store, diskFull, openTransactionPosition } = this.#dependencies
-    const due = this.#dueEnds(isUrgent, deletesExpired)
+    const wanted = this.#dueEnds(isUrgent, deletesExpired)
+    const keptPosition = this.#keptPosition
+    const due = wanted.filter((end) => end <= keptPosition)
+    this.#isUnconsumed = due.length === 0 && wanted.length > 0
     const consumed = due.filter((end) => end <= this.#consumed.position)
     const maxCount = Math.max(settings.deleteFileBatchMax, consumed.length)
     // Moving timer messages out of the other segments would only fill the disk.
@@ -258,13 +379,14 @@ export class Retention implements BrokerService {
     const batch = expired.filter((end) => end <= limit).slice(0, maxCount)
     if (batch.length < Math.min(expired.length, maxCount)) {
       store.syncSoon()
-      const fromPosition = batch.at(-1) ?? store.logFirstPosition
-      this.#blocked = { fromPosition, endPositions: expired.slice(batch.length), isUrgent }
+      // The review has covered these segments, and those that movable messages keep.
+      if (this.#blocked === undefined) this.#block(expired, limit, isUrgent)
     }
     // Without space for the copy of a half message, waiting for it would never end.
-    const openPosition = diskFull('copy') ? Number.POSITIVE_INFINITY : openTransactionPosition()
+    const rollsBack = !this.#keeps && diskFull('copy')
+    const openPosition = rollsBack ? Number.POSITIVE_INFINITY : openTransactionPosition()
     const ends = batch.filter((end) => end <= openPosition)
-    if (ends.length < batch.length) this.#abandonPosition = batch.at(-1) as number
+    if (ends.length < batch.length && !this.#keeps) this.#abandonPosition = batch.at(-1) as number
     // Also on a full disk: the leader keeps these records within about a segment of the log's end.
     const popPosition = ends.length === 0 ? 0 : this.#dependencies.openPopPosition()
     this.#ends = ends.filter((end) => end <= popPosition)
@@ -275,7 +397,10 @@ export class Retention implements BrokerService {
     const { keptForSnapshotFrom } = this.#dependencies.store
     const { complete, expiredMs } = this.#ages()
     const left = complete.filter(({ endPosition }) => endPosition <= keptForSnapshotFrom)
-    const firstKept = left.findIndex(({ modifiedMs }) => modifiedMs > expiredMs)
+    const keptPosition = this.#keptPosition
+    const firstKept = left.findIndex(
+      ({ endPosition, modifiedMs }) => modifiedMs > expiredMs || endPosition > keptPosition,
+    )
     return {
       endPositions: left.map(({ endPosition }) => endPosition),
       expiredCount: firstKept < 0 ? left.length : firstKept,
@@ -322,7 +447,8 @@ export class Retention implements BrokerService {
       return false
     }
     const position = this.#ends.shift()
-    if (position === undefined || position > store.deletableTo) return false
+    if (position === undefined) return false
+    if (position > Math.min(store.deletableTo, this.#keptPosition)) return false
     this.#nextEndMs = nowMs + settings.deleteCommitLogFilesInterval
     this.#loggedStuck = false
     if (openTransactionPosition() < position) {
@@ -345,7 +471,8 @@ export class Retention implements BrokerService {
     this.#loggedStuck = true
     const { store, log } = this.#dependencies
     let cause = ''
-    if (this.obstacle === 'transactions')
+    if (this.obstacle === 'unconsumed') cause = ': the oldest one contains unfinished messages'
+    else if (this.obstacle === 'transactions')
       cause = ': the leader must abandon open transactions first'
     else if (this.obstacle === 'timers') {
       cause = ': the oldest one contains pending timer messages or delayed messages'

@@ -5,7 +5,9 @@
  * before a topic deletion that precedes the part in the log; replicas would resurrect that queue
  * with its former end offset.
  */
+import { keepsUnconsumed } from '@ringledger/settings'
 import {
+  keptPositionRecord,
   type QueueRow,
   type SnapshotPart,
   type StateRecord,
@@ -19,7 +21,8 @@ const MAX_PARTS_IN_FLIGHT = 2
 const SHARE = 16
 const RETRY_MS = 1_000
 
-export interface SnapshotWriterDependencies extends Needs<'changes' | 'clock' | 'role' | 'store'> {
+export interface SnapshotWriterDependencies
+  extends Needs<'changes' | 'clock' | 'role' | 'settings' | 'store'> {
   /** mappedFileSizeCommitLog */
   readonly segmentBytes: number
 }
@@ -57,7 +60,7 @@ export class SnapshotWriter implements BrokerService {
   duty(nowMs: number): boolean {
     if (this.#rows === undefined) {
       if (nowMs < this.#notBeforeMs || this.#inFlight > 0 || !this.#isDue()) return false
-      if (!this.#haltOlderReleases()) return false
+      if (!this.#haltOlderReleases() || !this.#confirmKeptPosition()) return false
       this.#begin()
     }
     return this.#writeSome(nowMs)
@@ -86,6 +89,16 @@ export class SnapshotWriter implements BrokerService {
     const { store, changes } = this.#dependencies
     if (!store.state.history.isEnabled) return true
     if (changes.propose({ kind: 'tier' }, (failure) => this.#onDone(failure))) return false
+    this.#inFlight += 1
+    return true
+  }
+
+  /** See `isKeptPositionMaintained`. Returns false if the record was rejected. */
+  #confirmKeptPosition(): boolean {
+    const { changes, settings, store } = this.#dependencies
+    if (!keepsUnconsumed(settings)) return true
+    const record = keptPositionRecord(store.dispatchedPosition)
+    if (changes.propose(record, (failure) => this.#onDone(failure))) return false
     this.#inFlight += 1
     return true
   }

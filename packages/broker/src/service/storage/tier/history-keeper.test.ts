@@ -282,6 +282,23 @@ test('expired packs are deleted only when no restore can need them', async (t) =
   assert.deepEqual(world.keys, [])
 })
 
+test('a pack does not expire while a consumer group has yet to consume it', async (t) => {
+  const world = await withPacks(t, 3, '1d')
+  const { offsets, clock } = world.broker.agent.context
+  const config = defaultConsumerGroupConfig('G')
+  world.broker.writeRecord({ kind: 'group', config })
+  const firstOffsetAfter = async (offset) => {
+    offsets.update('T', 'G', 0, offset, clock.monotonicMs())
+    for (let hours = 0; hours < 26; hours++) await world.pass(HOUR_MS)
+    return world.firstOffset('T')
+  }
+  assert.equal(await firstOffsetAfter(3), 0)
+  world.keep('T', '4h')
+  assert.equal(await firstOffsetAfter(3), 0, 'a shorter period gives up nothing either')
+  assert.equal(world.history.topics.get('T').trimmedRetentionMs, 4 * HOUR_MS)
+  assert.equal(await firstOffsetAfter(12), 12)
+})
+
 test('expired packs stay for backupRewindHours, and while there is no backup', async (t) => {
   const world = await withPacks(t, 6, '4h')
   const [first] = world.keys

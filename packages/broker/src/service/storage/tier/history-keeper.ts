@@ -5,7 +5,7 @@
  * packs are released only when no restore can end at a state that needs them.
  */
 
-import { hasBackup } from '@ringledger/settings'
+import { hasBackup, keepsUnconsumed } from '@ringledger/settings'
 import type { ReadWait } from '@ringledger/store'
 import type { DataVersion, SealedPacks, StateRecord } from '@ringledger/store/state'
 import type {
@@ -25,6 +25,7 @@ import { TermOwner } from '../../common/context/term.ts'
 import type { Needs } from '../context.ts'
 import { HistoryRecords } from './history-records.ts'
 import { HistoryStarts, lacksStart } from './history-starts.ts'
+import { withoutUnconsumed } from './kept-packs.ts'
 import { withAllFirstOffsets } from './losses.ts'
 
 const NO_BUCKET = 'this replica has no bucket. Set objectStoreBucket on every replica'
@@ -32,7 +33,7 @@ const HOUR_MS = 3_600_000
 const TOPICS_PER_STEP = 1_000
 
 type Context = Needs<
-  'changes' | 'clock' | 'log' | 'retention' | 'role' | 'settings' | 'store' | 'topics'
+  'changes' | 'clock' | 'consuming' | 'log' | 'retention' | 'role' | 'settings' | 'store' | 'topics'
 >
 
 /** The backup's status in this term. */
@@ -135,7 +136,7 @@ export class HistoryKeeper extends TermOwner<Term> implements BrokerService {
         term.appliedIds.push(id)
         term.progressAtMs = 0
       })
-    if (change.kind === 'packed' || !change.topics.some((one) => one.hasLostPack)) record(change)
+    if (change.kind === 'packed') record(change)
     else this.#sliced.run(this.#complete(change.topics, record))
   }
 
@@ -143,7 +144,7 @@ export class HistoryKeeper extends TermOwner<Term> implements BrokerService {
     found: readonly TopicExpiry[],
     record: (change: UploaderChange) => void,
   ): Steps<undefined> {
-    const topics: TopicExpiry[] = []
+    let topics: TopicExpiry[] = []
     for (const expiry of found) {
       try {
         topics.push(expiry.hasLostPack ? yield* withAllFirstOffsets(this.#context, expiry) : expiry)
@@ -151,6 +152,14 @@ export class HistoryKeeper extends TermOwner<Term> implements BrokerService {
         // The next round finds this expiry again.
         if (!(error instanceof RequestError)) throw error
       }
+    }
+    try {
+      if (keepsUnconsumed(this.#context.settings)) {
+        topics = yield* withoutUnconsumed(this.#context, topics)
+      }
+    } catch (error) {
+      if (!(error instanceof RequestError)) throw error
+      topics = []
     }
     record({ kind: 'expired', topics })
   }

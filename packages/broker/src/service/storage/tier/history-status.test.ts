@@ -64,7 +64,7 @@ test('a failed read is counted, and its cause is shown for a while', (t) => {
 
 test('the wait of retention grows until the pack is recorded', (t) => {
   const { broker, history, runtime } = archived(t)
-  broker.segments = [broker.store.dispatchedPosition, 2 ** 40].map((endPosition) => {
+  broker.segments = [broker.store.dispatchedPosition - 1, 2 ** 40].map((endPosition) => {
     return { endPosition, modifiedMs: 0 }
   })
   broker.usedRatios = { log: 0.8, rest: 0.5 }
