@@ -121,6 +121,7 @@ test('peer-protocol.md has the words of every mismatch', () => {
   const text = readFileSync(`${ROOT}/docs/reference/peer-protocol.md`, 'utf8')
   const ours = {
     version: 2,
+    sqsQueues: true,
     group: 'B',
     selfId: 'n2',
     targetId: 'n1',
@@ -134,6 +135,7 @@ test('peer-protocol.md has the words of every mismatch', () => {
     { group: 'A' },
     { targetId: 'n1' },
     { selfId: 'n3' },
+    { sqsQueues: false },
     { segmentBytes: 1024 },
     { maxEntryBytes: 256 },
   ]) {

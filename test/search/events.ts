@@ -112,7 +112,7 @@ function connectEvent(world: World, one: number, other: number): Event {
   const { replicas, ids } = world
   const [helloOfOne, helloOfOther] = [one, other].map((at) =>
     cached((identity: Driver['raft']['identity']) => {
-      const message = { type: 'peerConnected', id: ids[at], readsLists: true, identity } as const
+      const message = { type: 'peerConnected', id: ids[at], identity } as const
       const text = `connected to ${ids[at]}, ${identity.standing}`
       return replicas.input(text, (driver) => driver.step(message), message)
     }),

@@ -56,7 +56,6 @@ const NAMES = [
   'logResets',
   'forcedGroups',
   'restoredGroups',
-  'upgrades',
 ] as const
 
 export type CountName = (typeof NAMES)[number]

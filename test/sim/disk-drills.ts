@@ -23,7 +23,7 @@ export function diskDrillOf(random: Random, world: Group): Drill | undefined {
   if (random() >= settings.diskDrillRate || leader === undefined) return undefined
   if (machines.some(({ up, process }) => !up || process?.diskFull)) return undefined
   const drills: Drill[] = [(group) => laggingFollower(group, random), unheardFollower]
-  if (machines.every(({ isLegacy }) => !isLegacy) && leader.process?.core.groupId !== '') {
+  if (leader.process?.core.groupId !== '') {
     drills.push((group) => restoreAll(group, random), movedStore)
     if (settings.members < 3) drills.push(firstNodesEmptied)
     if (isSettled(world))

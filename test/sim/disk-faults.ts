@@ -19,7 +19,7 @@ export class DiskFaults {
   }
 
   backUp(machine: Machine): void {
-    if (machine.up && !machine.isCorrupt && !machine.isLegacy) {
+    if (machine.up && !machine.isCorrupt) {
       this.#backups.set(machine, machine.backUp())
     }
   }
@@ -42,8 +42,6 @@ export class DiskFaults {
 /** Whether every new disk would still need the vote of a replica that knows the group. */
 export function mayReplace(world: Group, machine: Machine, backup?: Backup): boolean {
   const { machines, settings } = world
-  // A leader of the older release counts a new disk at once.
-  if (machines.some(({ isLegacy }) => isLegacy)) return false
   const isNew = (name: string): boolean =>
     name === machine.name || machines.some((one) => one.name === name && one.isNew)
   const mayFound = (voters: readonly string[]): boolean => {

@@ -16,8 +16,6 @@ export interface Supervisor {
   onStoppedInCall(node: number, ending: Ending): void
   /** The process left the group because of its disk. */
   onFailStop(node: number): void
-  /** It has another group id than the rest. Returns false if nothing explains that. */
-  onOrphaned(node: number): boolean
   /** An orderly end is done. */
   onClosed(node: number): void
   onFailedStart(node: number, error: unknown): void

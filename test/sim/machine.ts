@@ -19,7 +19,6 @@ import {
   openStore,
   type Recovered,
   type StoreConfig,
-  storeLayout,
 } from '@ringledger/io'
 import type { Membership } from '@ringledger/protocol'
 import type { LogArenaShared } from 'sharedarraybuffer-ringbuffer'
@@ -90,8 +89,6 @@ export class Machine implements Observed, Host {
   configurations: readonly (readonly string[])[]
   /** Where its log ended when the disk was new. */
   #newEnd = 0
-  /** It runs a release without identities. */
-  isLegacy: boolean
   /** Its store belongs to another group than the one that is checked. */
   isOutcast = false
   committedIndex = -1
@@ -149,7 +146,6 @@ export class Machine implements Observed, Host {
     this.isWitness = settings.witnesses.includes(number)
     this.random = seededRandom(Math.imul(settings.seed, 31) + number * 7919 + 17)
     this.disk = this.#newDisk()
-    this.isLegacy = settings.upgrades
     this.configurations = [this.configuredVoters]
     this.storeConfig = {
       rootDirectory: '/store',
@@ -227,7 +223,7 @@ export class Machine implements Observed, Host {
 
   /** What it says in its HELLO. */
   get identity(): ReplicaIdentity | undefined {
-    return this.isLegacy ? undefined : this.process?.handlers?.identity?.()
+    return this.process?.handlers?.identity?.()
   }
 
   get up(): boolean {
@@ -365,17 +361,6 @@ export class Machine implements Observed, Host {
     this.isNew = true
     this.#isOnLaterDisk = true
     this.#newEnd = Math.max(this.log.endPosition, this.#resetPending?.position ?? 0)
-  }
-
-  /** The node, which is down, gets this release. The older one has written no identity. */
-  upgrade(): void {
-    const { directory, identityPath } = storeLayout(this.storeConfig)
-    this.stopFaults()
-    if (this.disk.exists(identityPath)) this.disk.remove(identityPath)
-    this.disk.syncDirectory(directory)
-    this.world.network.diskReplaced(this.number)
-    this.isLegacy = false
-    this.world.counts.upgrades++
   }
 
   #newDisk(): SimDisk {
@@ -741,9 +726,6 @@ export class Machine implements Observed, Host {
   onHalted(reason: string): void {
     this.world.trace.print && this.world.trace.line(this.number, `halted: ${reason}`)
     if (this.isOutcast && reason.includes('another group')) return
-    if (this.settings.upgrades && reason.includes('different groups') && !this.isOutcast) {
-      if (this.world.nemesis.onOrphaned(this.number)) return
-    }
     // In the outdated list of a node that has left, the one with the foreign store may be alone.
     const meetsForeign = reason.includes(FOREIGN_GROUP_ID) && this.voters.length === 1
     const expected =
@@ -803,7 +785,7 @@ export class Machine implements Observed, Host {
     const hasMetGroup = recovered.identity?.standing !== 'new' || recovered.lost !== undefined
     const isForced = recovered.identity?.restored === true
     ensure(
-      hasMetGroup || isForced || this.isLegacy || tail.endPosition <= this.#newEnd,
+      hasMetGroup || isForced || tail.endPosition <= this.#newEnd,
       `${this.name} has entries from a leader, and has forgotten that its group exists`,
     )
     // After a corrupt last entry the chain checksum is unknown.

@@ -81,16 +81,12 @@ async function emptyMember(world: Group): Promise<void> {
   const leader = world.leader as Machine
   const others = world.machines.filter((one) => one !== leader && leader.voters.includes(one.name))
   const [behind, empty] = others as [Machine, Machine]
-  // An older release founds a group with any majority of empty replicas.
-  if (world.settings.members === 1 && empty.number === 0 && empty.isLegacy) return
   const before = world.history.acknowledgedIndex
   separate(world, behind, [leader, empty], true)
   const committed = await world.pass(CHANGE_TICKS, () => world.history.acknowledgedIndex > before)
   if (!committed || !leader.leads || !empty.up) return
   for (const one of [empty, leader]) one.stop(Ending.kill, false)
   empty.replaceDisk()
-  // Older releases rely on candidates of that time giving up while somebody replaces a disk.
-  if (world.machines.some(({ isLegacy }) => isLegacy)) await world.pass(ELECTION_TICKS)
   separate(world, behind, [leader, empty], false)
   empty.start()
   await world.pass(ELECTION_TICKS)

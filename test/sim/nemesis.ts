@@ -147,25 +147,13 @@ export class Nemesis implements Supervisor {
     for (const machine of this.#world.machines) {
       const isBeyondRepair =
         machine.reports && (machine.flips >= 2 || isLastCopy(this.#world, machine))
-      const isStranded = this.#hasLeftHalfway(machine) || this.#isRunningOrphan(machine)
+      const isStranded = this.#hasLeftHalfway(machine)
       if (!machine.wasStartRejected && !isBeyondRepair && !isStranded) continue
       this.#world.counts.reported++
       machine.stop(Ending.kill, false)
-      if (machine.isLegacy) machine.upgrade()
       machine.replaceDisk()
       machine.start()
     }
-  }
-
-  /**
-   * An orphan that has too few foreign voters to halt. docs/design/identity.md: "those replicas can
-   * return only with an empty store"
-   */
-  #isRunningOrphan(machine: Machine): boolean {
-    const { leader, settings } = this.#world
-    const [own, leaders] = [machine, leader].map((one) => one?.process?.core.groupId)
-    if (!settings.upgrades || machine.isOutcast || !own || !leaders || own === leaders) return false
-    return this.#isOrphan(machine)
   }
 
   #hasLeftHalfway({ name, isCorrupt, process }: Machine): boolean {
@@ -218,32 +206,6 @@ export class Nemesis implements Supervisor {
       machine.stop(this.#random() < 0.5 ? Ending.power : Ending.kill, false)
       this.#restart(machine)
     })
-  }
-
-  /** It was removed before the others had been upgraded and could save its id. */
-  #isOrphan(machine: Machine): boolean {
-    const groupId = machine.process?.core.groupId
-    const others = this.#world.machines.filter(({ process }) => {
-      return process !== undefined && ![groupId, ''].includes(process.core.groupId)
-    })
-    const entryAt = ({ memberList }: Machine) =>
-      memberList.members.find(({ id }) => id === machine.name)
-    // A learner that does not know itself as one was removed and added again.
-    const isListed = (one: Machine): boolean =>
-      entryAt(one) !== undefined && (entryAt(one)?.votes || entryAt(machine)?.votes === false)
-    return !others.every(isListed)
-  }
-
-  /** An orphan has halted, and is emptied. */
-  onOrphaned(node: number): boolean {
-    const machine = this.#machine(node)
-    if (!this.#isOrphan(machine)) return false
-    this.#after(0, () => {
-      machine.stop(Ending.kill, false)
-      machine.replaceDisk()
-      machine.start()
-    })
-    return true
   }
 
   onClosed(node: number): void {
@@ -457,7 +419,6 @@ export class Nemesis implements Supervisor {
   }
 
   #restart(machine: Machine): void {
-    if (machine.isLegacy && this.#random() < 0.3) machine.upgrade()
     if (this.#random() < 0.2) machine.stopInChange(randomBetween(this.#random, 0, 25), Ending.power)
     machine.restartIn(this.#random() < 0.6 ? this.#ticks(1, 20) : this.#ticks(20, 300))
   }

@@ -64,8 +64,6 @@ export async function forceGroup(world: Group, random: Random): Promise<void> {
   trace.print && trace.line(survivor.number, `is forced to a new group of ${voters}`)
   world.counts.forcedGroups++
   survivor.stop(Ending.kill, false)
-  // A release without identities has no `force-new-group`, and would hide the new group's id.
-  if (survivor.isLegacy) survivor.upgrade()
   const members = asConfigured ? undefined : [{ id: survivor.name, address: survivor.address }]
   forceNewGroup(survivor.storeConfig, members, survivor.disk)
   world.network.diskReplaced(survivor.number)

@@ -53,8 +53,6 @@ export interface Host extends TimerHost {
   readonly name: string
   readonly names: readonly string[]
   readonly preferred: readonly string[]
-  /** It runs a release without identities. */
-  readonly isLegacy: boolean
   readonly settings: SimSettings
   readonly storeConfig: StoreConfig
   readonly disk: SimDisk
@@ -129,7 +127,7 @@ export class SimProcess {
     this.core = new LedgerCore(
       settingsOf(machine),
       { arena, workMemory, ioPort, coreBell },
-      machine.isLegacy ? withoutIdentity(recovered) : recovered,
+      recovered,
       new Turn(),
       this.#makeHooks(),
       {
@@ -268,17 +266,6 @@ export function hostOf(id: string): string {
   return `${id}.${'rack.'.repeat(16)}example.org`
 }
 
-function withoutIdentity({ identity: _, ...recovered }: Recovered): Recovered {
-  return recovered
-}
-
-/** As the release before identities sends it. */
-function inOlderForm(message: PeerMessage): PeerMessage {
-  if (message.type !== 'install') return message
-  const { committed: _, ...install } = message
-  return install
-}
-
 function settingsOf(machine: Host): LedgerSettings {
   const { settings, name, names, number, preferred, storeConfig } = machine
   const joins = number >= settings.members
@@ -291,7 +278,7 @@ function settingsOf(machine: Host): LedgerSettings {
       return { id, host: hostOf(id), port: 1, witness: settings.witnesses.includes(peerNumber(id)) }
     }),
     joins,
-    foundingWaitMs: machine.isLegacy ? 0 : foundingWaitMs,
+    foundingWaitMs,
     bindAddress: '',
     preferredLeaderIds: preferred,
     electionTimeoutMs: settings.electionTicksMin * TICK_MS,
@@ -318,12 +305,7 @@ function hubOf(machine: Host, process: SimProcess): LedgerHub {
     send: (to: string, message: PeerMessage, pieces?: readonly LogPiece[]): boolean => {
       if (process.ended) return false
       machine.onSend(message)
-      const sent = network.send(
-        number,
-        peerNumber(to),
-        machine.isLegacy ? inOlderForm(message) : message,
-        pieces,
-      )
+      const sent = network.send(number, peerNumber(to), message, pieces)
       if (sent && message.type === 'timeoutNow') world.onHandover(message)
       return sent
     },

@@ -74,8 +74,6 @@ export interface SimSettings {
   readonly foundsByMajority: boolean
   /** Whether faults begin before the group is founded. */
   readonly startsWithFaults: boolean
-  /** Whether the nodes begin with a release without identities, and are upgraded one by one. */
-  readonly upgrades: boolean
   /** Mean pause between two batches of a client. */
   readonly appendTicks: number
 }
@@ -181,6 +179,5 @@ export function settingsOf(seed: number, ticks: number, members?: number): SimSe
     foundsByMajority: random() < 0.3,
     startsWithFaults: random() < 0.4,
     dispatches: random() < 0.7,
-    upgrades: random() < 0.15 && !hasWitnesses,
   }
 }

@@ -82,10 +82,8 @@ export const UNREACHED: readonly Unreached[] = [
       'io/src/thread/io-port.ts damageReporter',
       'engine/src/core/witness-duties.ts diskOf',
       'consensus/src/repairer.ts unrepaired isDamaged offer #next',
-      'engine/src/core/ledger-core.ts everyMemberKeepsHistory everyMemberOrdersByKey repairs',
-      'engine/src/core/ledger-core.ts sendForeign confirmsReads preferLeader whyNoHeir',
-      'engine/src/core/ledger-core.ts everyMemberReadsUsers peers check onMessage',
-      'engine/src/core/ledger-core.ts everyMemberReadsPops commonCapabilities',
+      'engine/src/core/ledger-core.ts repairs peers check onMessage',
+      'engine/src/core/ledger-core.ts sendForeign preferLeader whyNoHeir',
     ],
   },
   {
@@ -100,12 +98,8 @@ export const UNREACHED: readonly Unreached[] = [
     ],
   },
   {
-    reason: 'stores and peers of Apache or of a89bdad, which test/upgrade runs',
-    places: [
-      'consensus/src/core/membership-change.ts rejectionOf',
-      'io/src/files/hard-state.ts open',
-      'engine/src/core/ledger-core.ts onConnected',
-    ],
+    reason: 'stores of Apache or of 0.1.0, which test/upgrade opens',
+    places: ['io/src/files/hard-state.ts open'],
   },
   {
     reason: 'settings that the simulation leaves at their defaults: disk ratios, scrub rate',

@@ -98,16 +98,12 @@ export class World implements Group {
         reachable: (node) => this.#machine(node).reachable,
         identity: (node) => this.#machine(node).identity,
         admits: (node, peer, identity) => {
-          const { process, isLegacy } = this.#machine(node)
+          const { process } = this.#machine(node)
           const name = this.names[peer] as string
-          return isLegacy || process?.handlers?.checkIdentity?.(name, identity) === undefined
+          return process?.handlers?.checkIdentity?.(name, identity) === undefined
         },
         connected: (node, peer, identity) => {
-          const { process, isLegacy } = this.#machine(node)
-          process?.handlers?.onConnected(
-            this.names[peer] as string,
-            isLegacy ? undefined : identity,
-          )
+          this.#machine(node).process?.handlers?.onConnected(this.names[peer] as string, identity)
         },
         disconnected: (node, peer) => {
           this.#machine(node).process?.handlers?.onDisconnected(this.names[peer] as string)

@@ -249,7 +249,7 @@ groups:
         annotations:
           summary: "{{ $labels.node_id }} rejects sends because it is overloaded"
       - alert: ConsumerLag
-        # A follower that is cut off, or of 0.5.0, also reports lag, which may be stale. The leader decides.
+        # A follower that is cut off also reports lag, which may be stale. The leader decides.
         expr: >-
           max by (cluster, consumer_group, topic)
           (rocketmq_consumer_lag_latency_milliseconds{is_system="false"}

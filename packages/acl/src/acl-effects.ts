@@ -101,7 +101,7 @@ const MAX_REPORTED = 20
 /** Tools poll the broker's status, and ACLs rarely change. */
 const invalidByVersion = new WeakMap<DataVersion, InvalidDenial[]>()
 
-/** The Deny entries with an invalid resource that Apache RocketMQ or an older release accepted. */
+/** The Deny entries with an invalid resource that Apache RocketMQ or a release before 0.5.0 has stored. */
 export function invalidDenials({
   acls,
   version,

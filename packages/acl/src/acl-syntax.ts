@@ -21,7 +21,7 @@ export type { AclEntry }
 
 export class AclSyntaxError extends Error {}
 
-/** Replicas of 0.4.0 cannot load more. */
+/** Of one ACL entry, which bounds the work for a request. */
 export const MAX_ADDRESSES = 256
 /** Chinese input methods type the full-width forms. */
 const PUNCTUATION = ',;，；、'

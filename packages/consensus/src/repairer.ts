@@ -51,7 +51,7 @@ export interface RepairerOptions {
   /** The other replicas; a function if they may change. */
   readonly peerIds: readonly string[] | (() => readonly string[])
   send(to: string, message: RepairMessage, pieces?: readonly LogPiece[]): void
-  /** Whether the peer is connected and understands these messages. */
+  /** Whether the peer is connected. */
   canAsk(id: string): boolean
   readonly arena: LogArena
   readonly storage: RepairStorage

@@ -245,12 +245,9 @@ export class Replica {
     if (this.#debug?.isOn) this.#debug.onTick()
   }
 
-  /**
-   * `readsLists`: whether the peer supports membership changes. Older releases have no `identity`.
-   */
-  onPeerConnected(id: string, readsLists = false, identity?: ReplicaIdentity): void {
+  onPeerConnected(id: string, identity?: ReplicaIdentity): void {
     if (this.#halted) return
-    this.#step({ type: 'peerConnected', id, readsLists, identity })
+    this.#step({ type: 'peerConnected', id, identity })
     this.#act()
   }
 

@@ -86,7 +86,7 @@ async function look(): Promise<void> {
   for (const listener of listeners) listener(watched)
 }
 
-/** Without the permission, or with older brokers, the charts begin now. */
+/** Without the permission, or with Apache's brokers, the charts begin now. */
 async function addEarlier(): Promise<void> {
   const history = await read<{ samples: number[][] }>('throughputHistory').catch(() => undefined)
   const [[firstSeconds = Date.now() / 1_000]] = watched.rates

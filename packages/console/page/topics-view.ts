@@ -116,7 +116,6 @@ export interface TopicStatus {
   readonly groups: readonly string[]
   readonly pending?: Pending
   readonly estimatedSizeBytes?: number
-  /** Absent in responses of older servers. */
   readonly attributes?: Attributes
   /** For each broker group on which the topic has one. */
   readonly history?: readonly { readonly sizeBytes: number; readonly hasGap: boolean }[]

@@ -62,7 +62,7 @@ export interface Registration {
   readonly takesSends: boolean
   /** Absent: the broker does not know group addresses. */
   readonly replica?: ReplicaRouting
-  /** Absent for Apache's brokers, and for releases before 0.4.0. */
+  /** Absent for Apache's brokers. */
   readonly origin?: ReplicaOrigin
   /** It is not a part of a split registration. Only RingLedger's brokers say so. */
   readonly hasAllTopics?: true

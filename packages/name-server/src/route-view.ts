@@ -97,7 +97,7 @@ function mayAvoidBrokerGroups(routes: Routes, topic: string): boolean {
 
 /**
  * A client that gets a mapping ignores all other queues. So there is none if a broker group has the
- * topic as an ordinary one, or runs a release that registers no mapping.
+ * topic as an ordinary one.
  */
 function mappingsOf(routes: Routes, topic: string): Partial<TopicRouteData> {
   const mappings: [string, QueueMappingInfo][] = []

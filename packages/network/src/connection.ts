@@ -198,7 +198,7 @@ export class Connection implements ByteTaker {
   opened = false
   /** The client has connected to the group address, here or at a follower. */
   isForGroup = false
-  /** The id of the follower that forwards the connection; empty if there is none or it is older. */
+  /** The id of the follower that forwards the connection; empty if there is none. */
   forwarderId = ''
   /** A relay takes the client to the next leader, without a new connection. */
   isMovedByRelay = false

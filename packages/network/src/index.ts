@@ -1,4 +1,3 @@
-export { ALL_CAPABILITIES, Capability } from './capabilities.ts'
 export {
   RemotingClient,
   type RemotingClientOptions,

@@ -2,14 +2,19 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asHello, helloMismatch, witnessMismatch } from './peer-hello.ts'
 
-const COMMON = { version: 2, group: 'g', segmentBytes: 1, maxEntryBytes: 1 }
+const COMMON = { version: 2, group: 'g', segmentBytes: 1, maxEntryBytes: 1, sqsQueues: true }
 const ours = (more) => ({ ...COMMON, selfId: 'n0', targetId: 'n2', ...more })
 const theirs = (more) => asHello({ ...COMMON, selfId: 'n2', targetId: 'n0', ...more })
 const mismatch = (own, other) => witnessMismatch(ours(own), theirs(other))
 
-test('a release without witnesses is rejected only where there is a witness', () => {
-  assert.equal(mismatch({ witnesses: [] }, {}), undefined)
-  assert.match(mismatch({ witnesses: ['n1'], listed: true }, {}), /release of n2 does not support/)
+test('a release before 0.7.0 is rejected with the ways to upgrade', () => {
+  for (const sqsQueues of [undefined, false, 'true']) {
+    assert.match(
+      helloMismatch(ours({}), theirs({ sqsQueues, derivedGroups: true })),
+      /^n2 runs a release before 0\.7\.0.*to 0\.7\.0 first, or stop them all/,
+    )
+  }
+  assert.equal(helloMismatch(ours({}), theirs({})), undefined)
 })
 
 test('settings must name the same witnesses, but a membership configuration may be outdated', () => {

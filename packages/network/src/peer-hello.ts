@@ -3,12 +3,30 @@
  * group before any log bytes are sent, and the error messages for mismatches.
  */
 
-import { isReplicaIdentity, type ReplicaIdentity } from '@ringledger/base'
-import { type CapabilityFields, capabilityFields, capabilityMask } from './capabilities.ts'
+import { isReplicaIdentity, NO_IDENTITY, type ReplicaIdentity } from '@ringledger/base'
 
 export const PEER_PROTOCOL_VERSION = 2
 
-export interface Hello extends CapabilityFields {
+/**
+ * Every HELLO has these fields, because a replica of 0.7.0 uses a feature only with peers that name
+ * it. `sqsQueues` also shows that the sender runs 0.7.0 or later, so it must outlive the others.
+ */
+export const FEATURE_FIELDS = {
+  repairs: true,
+  oldLogs: true,
+  users: true,
+  tiered: true,
+  keyOrder: true,
+  pops: true,
+  reads: true,
+  members: true,
+  derivedGroups: true,
+  sqsQueues: true,
+} as const
+
+export interface Hello {
+  /** False for a release before 0.7.0, which is rejected. */
+  readonly sqsQueues: boolean
   readonly version: number
   readonly group: string
   readonly selfId: string
@@ -16,28 +34,25 @@ export interface Hello extends CapabilityFields {
   readonly segmentBytes: number
   /** The largest new entry that the replica accepts from a client. */
   readonly maxEntryBytes: number
-  /** The largest that it accepts from its leader. Releases up to 0.5.0 omit this field. */
+  /** The largest that it accepts from its leader. Absent: `maxEntryBytes`. */
   readonly entryCapacityBytes?: number | undefined
   /**
    * Sent only if the replica uses the membership configuration in the log, or is waiting to be
    * added to it, instead of its settings.
    */
   readonly listed?: boolean
-  /** The witnesses that the sender knows, itself included. Releases up to 0.3.0 omit this field. */
-  readonly witnesses?: readonly string[]
-  /** What the entries are: a broker halts at a library's. Releases up to 0.3.0 omit this field. */
+  /** The witnesses that the sender knows, itself included. */
+  readonly witnesses: readonly string[]
+  /** What the entries are: a broker halts at a library's. */
   readonly program?: string
-  /** For operators only, such as `0.4.0+a89bdad`. Releases up to 0.3.0 omit this field. */
+  /** For operators only, such as `0.7.0+049c646`. */
   readonly release?: string
   /** The host:port of a replica that is waiting to be added. Sent only by such a replica. */
   readonly joinsAt?: string
-  /**
-   * Unique to each start, which distinguishes two processes with the same replica id. Older
-   * releases omit this field.
-   */
+  /** Unique to each start, which distinguishes two processes with the same replica id. */
   readonly run?: string
-  /** The Raft group and the disk of the sender's store. Releases up to 3057885 omit this field. */
-  readonly identity?: ReplicaIdentity
+  /** The Raft group and the disk of the sender's store. */
+  readonly identity: ReplicaIdentity
   /** For the application; see `PeerHubHandlers.greeting`. Not sent with a rejection. */
   readonly greeting?: string
   /** Why the accepting replica rejects the connecting one; absent if it does not. */
@@ -57,7 +72,7 @@ export function asHello(value: unknown): Hello | undefined {
   if (typeof value !== 'object' || value === null) return undefined
   const { version, group, selfId, targetId, segmentBytes, maxEntryBytes, refusal } =
     value as Partial<Hello>
-  const { listed, joinsAt, run, entryCapacityBytes } = value as Partial<Hello>
+  const { listed, joinsAt, run, entryCapacityBytes, sqsQueues } = value as Partial<Hello>
   if (
     typeof version !== 'number' ||
     !isName(group) ||
@@ -68,23 +83,24 @@ export function asHello(value: unknown): Hello | undefined {
   ) {
     return undefined
   }
-  const { identity, greeting, witnesses, program, release } = value as Partial<Hello>
-  if (witnesses !== undefined && !(Array.isArray(witnesses) && witnesses.every(isName)))
-    return undefined
-  if (identity !== undefined && !isReplicaIdentity(identity)) return undefined
+  // The defaults let the HELLO of any release get as far as the rejection that names the remedy.
+  const { identity = NO_IDENTITY, witnesses = [] } = value as Partial<Hello>
+  const { greeting, program, release } = value as Partial<Hello>
+  if (!Array.isArray(witnesses) || !witnesses.every(isName)) return undefined
+  if (!isReplicaIdentity(identity)) return undefined
   const known = { version, group, selfId, targetId, segmentBytes, maxEntryBytes }
   const hello = {
     ...known,
-    ...capabilityFields(capabilityMask(value)),
+    sqsQueues: sqsQueues === true,
+    witnesses,
+    identity,
     ...(typeof entryCapacityBytes === 'number' ? { entryCapacityBytes } : {}),
     ...(listed === true ? { listed } : {}),
     ...(isName(joinsAt) ? { joinsAt } : {}),
-    ...(witnesses === undefined ? {} : { witnesses }),
     ...(isName(program) ? { program } : {}),
     ...(isName(release) ? { release } : {}),
     ...(isName(run) ? { run } : {}),
     ...(typeof greeting === 'string' && /^[ -~]{1,512}$/.test(greeting) ? { greeting } : {}),
-    ...(identity === undefined ? {} : { identity }),
   }
   if (typeof refusal !== 'string') return hello
   return { ...hello, refusal: refusal.slice(0, MAX_REJECTION_CHARACTERS).replace(/\p{Cc}/gu, ' ') }
@@ -110,6 +126,9 @@ export function helloMismatch(ours: Hello, theirs: Hello): string | undefined {
   if (ours.targetId !== '' && theirs.selfId !== ours.targetId) {
     return `it is ${theirs.selfId}, but ${ours.targetId} was expected there: check dLegerPeers and dLegerSelfId`
   }
+  if (!theirs.sqsQueues) {
+    return `${theirs.selfId} runs a release before 0.7.0, which ${ours.selfId} cannot work with: upgrade all replicas to 0.7.0 first, or stop them all and upgrade them together`
+  }
   if (theirs.segmentBytes !== ours.segmentBytes) {
     return `its segments have ${theirs.segmentBytes} bytes, ours ${ours.segmentBytes}: set the same mappedFileSizeCommitLog on all replicas`
   }
@@ -126,11 +145,7 @@ export function helloMismatch(ours: Hello, theirs: Hello): string | undefined {
  * Why the replicas disagree about witnesses; undefined if they do not. The sender is a known peer.
  */
 export function witnessMismatch(ours: Hello, theirs: Hello): string | undefined {
-  const [own = [], other] = [ours.witnesses, theirs.witnesses]
-  if (other === undefined) {
-    if (own.length === 0) return undefined
-    return `the Raft group has a witness, which the release of ${theirs.selfId} does not support: upgrade it`
-  }
+  const [own, other] = [ours.witnesses, theirs.witnesses]
   // A leader corrects an outdated membership configuration, but no settings.
   if (ours.listed) return undefined
   const compared = theirs.listed ? [theirs.selfId] : [...own, ...other]

@@ -3,7 +3,7 @@
  * arrive only when the test advances the clock, in the order of their arrival times, and every loss
  * and delay comes from the seeded random numbers.
  */
-import type { Random } from '@ringledger/base'
+import { NO_IDENTITY, type Random } from '@ringledger/base'
 import type { PeerPiece } from './peer-batch.ts'
 import type { PeerMessage } from './peer-codec.ts'
 import type { PeerHubHandlers } from './peer-hub.ts'
@@ -217,7 +217,7 @@ export class FakePeerHub<Message extends PeerMessage = PeerMessage> {
   found(id: string): void {
     if (this.#connected.has(id)) return
     this.#connected.add(id)
-    this.handlers.onConnected(id)
+    this.handlers.onConnected(id, NO_IDENTITY)
   }
 
   lost(id: string): void {

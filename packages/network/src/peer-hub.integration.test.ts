@@ -4,7 +4,7 @@ import { type TestContext, test } from 'node:test'
 import { NO_IDENTITY } from '@ringledger/base'
 import * as fc from 'fast-check'
 import { PeerBatch } from './peer-batch.ts'
-import { encodePacked } from './peer-codec.ts'
+import { decodePacked, encodePacked } from './peer-codec.ts'
 import { PEER_HEADER_BYTES, PeerFrameType, writePeerHeader } from './peer-frame.ts'
 import { PEER_PROTOCOL_VERSION } from './peer-hello.ts'
 import { PeerHub, type PeerHubHandlers, type PeerHubOptions } from './peer-hub.ts'
@@ -74,10 +74,10 @@ async function startPair(
 }
 
 /** A HELLO frame as a node of group `g` sends it. */
-function helloOf(fields: { selfId: string; targetId: string; identity?: unknown }): Buffer {
+function helloOf(fields: object): Buffer {
   const batch = new PeerBatch()
   const sizes = { segmentBytes: 1024, maxEntryBytes: 512 }
-  const hello = { version: PEER_PROTOCOL_VERSION, group: 'g', ...sizes, ...fields }
+  const hello = { version: PEER_PROTOCOL_VERSION, group: 'g', sqsQueues: true, ...sizes, ...fields }
   encodePacked(batch, PeerFrameType.hello, hello, 0)
   return Buffer.from(batch.head.subarray(0, batch.sizeBytes))
 }
@@ -236,14 +236,18 @@ test('the loss of a stopped node is reported, and it is connected again when it 
 })
 
 test('a newer connection of the same peer replaces the older one', async (t) => {
-  const { n0, n1 } = await startPair(t)
+  const n0 = await startNode(t, 'n0', { peers: [{ id: 'n1', host: '127.0.0.1', port: 1 }] })
+  const hello = helloOf({ selfId: 'n1', targetId: 'n0', run: 'one' })
+  const first = await dial(t, n0.hub.port)
+  first.resume().write(hello)
+  await once(n0.events, 'connected')
   const order: string[] = []
   n0.events.on('connected', () => order.push('connected'))
   n0.events.on('disconnected', () => order.push('disconnected'))
-  const older = once(n1.events, 'disconnected')
+  const older = new Promise((resolve) => first.on('close', resolve))
   const twice = once(n0.events, 'connected')
   const newer = await dial(t, n0.hub.port)
-  newer.write(helloOf({ selfId: 'n1', targetId: 'n0' }))
+  newer.write(hello)
   await twice
   assert.deepEqual(order, ['disconnected', 'connected'])
   await older
@@ -336,7 +340,7 @@ test('both sides check the identity of a foreign peer, and neither connects', as
   assert.deepEqual([n0.hub.isConnected('n1'), n1.hub.isConnected('n0')], [false, false])
 })
 
-test('a HELLO of an older release has no identity, and one with a malformed identity is rejected', async (t) => {
+test('a HELLO with a malformed identity is rejected', async (t) => {
   const checked: unknown[] = []
   const peers = [{ id: 'n1', host: '127.0.0.1', port: 1 }]
   const checkIdentity = (_id: string, identity: unknown) => void checked.push(identity)
@@ -360,8 +364,8 @@ test('a HELLO of an older release has no identity, and one with a malformed iden
   }
   assert.deepEqual(checked, [])
   const connected = once(n0.events, 'identity')
-  await greet({})
-  assert.deepEqual([await connected, checked], [[undefined], [undefined]])
+  await greet({ identity: sound })
+  assert.deepEqual([await connected, checked], [[sound], [sound]])
 })
 
 test('a second server with the id of one that is alive is rejected, and told why', async (t) => {
@@ -488,55 +492,23 @@ test('property: corrupt frames after the HELLO cause no exception and no message
   )
 })
 
-test('records of users wait until every peer has said that it reads them', async (t) => {
-  const { n0, n1 } = await startPair(t)
-  assert.deepEqual([n0.hub.everyPeerReadsUsers(), n1.hub.everyPeerReadsUsers()], [true, true])
-  const peers = [{ id: 'n5', host: '127.0.0.1', port: 1 }]
-  const waiting = await startNode(t, 'n0', { peers })
-  assert.equal(waiting.hub.everyPeerReadsUsers(), false)
-  const connected = once(waiting.events, 'connected')
-  const olderRelease = await dial(t, waiting.hub.port)
-  olderRelease.resume().write(helloOf({ selfId: 'n5', targetId: 'n0' }))
-  await connected
-  assert.equal(waiting.hub.everyPeerReadsUsers(), false)
+test('a peer before 0.7.0 is told how to upgrade, in a HELLO with the fields that 0.7.0 needs', async (t) => {
+  const n0 = await startNode(t, 'n0', { peers: [{ id: 'n5', host: '127.0.0.1', port: 1 }] })
+  const socket = await dial(t, n0.hub.port)
+  socket.write(helloOf({ selfId: 'n5', targetId: 'n0', sqsQueues: undefined }))
+  const frame = Buffer.concat(await socket.toArray())
+  const hello = decodePacked(frame, 0, frame.length - PEER_HEADER_BYTES)
+  assert.match(hello.refusal, /n5 runs a release before 0\.7\.0.*stop them all/)
+  await lineLike(n0, /n5 runs a release before 0\.7\.0/)
+  assert.equal(n0.hub.isConnected('n5'), false)
+  const needed = 'repairs oldLogs users tiered keyOrder pops reads members derivedGroups sqsQueues'
+  for (const name of needed.split(' ')) assert.equal(hello[name], true, name)
 })
 
-test('history waits for every peer, also with a stored membership, and then requires it', async (t) => {
+test('a hub knows the release of a connected peer', async (t) => {
   const { n0 } = await startPair(t)
-  assert.equal(n0.hub.everyPeerKeepsHistory(), true)
-  assert.equal(n0.hub.everyPeerOrdersByKey(), true)
-  assert.equal(n0.hub.everyPeerReadsPops(), true)
-  let needsHistory = false
-  const peers = [{ id: 'n5', host: '127.0.0.1', port: 1 }]
-  const { hub, events } = await startNode(t, 'n0', { peers }, { needsHistory: () => needsHistory })
-  hub.setPeers(peers)
-  const connectOlderRelease = async (): Promise<void> => {
-    const socket = await dial(t, hub.port)
-    socket.resume().write(helloOf({ selfId: 'n5', targetId: 'n0' }))
-  }
-  await Promise.all([once(events, 'connected'), connectOlderRelease()])
-  assert.equal(hub.everyPeerKeepsHistory(), false)
-  assert.equal(hub.everyPeerOrdersByKey(), false)
-  assert.equal(hub.everyPeerReadsPops(), false)
-  needsHistory = true
-  const rejected = new Promise<void>((resolve) =>
-    events.on('line', (line) => /keeps history .* upgrade it/.test(line) && resolve()),
-  )
-  await Promise.all([rejected, connectOlderRelease()])
-})
-
-test('a hub knows which peers understand changes of members, and their releases', async (t) => {
-  const { n0, n1 } = await startPair(t)
-  assert.deepEqual([n0.hub.readsMembers('n1'), n1.hub.readsMembers('n0')], [true, true])
-  const peers = [{ id: 'n5', host: '127.0.0.1', port: 1 }]
-  const other = await startNode(t, 'n0', { peers })
-  const connected = once(other.events, 'connected')
-  const olderRelease = await dial(t, other.hub.port)
-  olderRelease.resume().write(helloOf({ selfId: 'n5', targetId: 'n0' }))
-  await connected
-  assert.equal(other.hub.readsMembers('n5'), false)
   assert.match(n0.hub.releaseOf('n1'), /^\d+\.\d+\.\d+/)
-  assert.equal(other.hub.releaseOf('n5'), undefined)
+  assert.equal(n0.hub.releaseOf('n5'), undefined)
 })
 
 test('a node that joins knows nobody: a member with a smaller id connects to it', async (t) => {

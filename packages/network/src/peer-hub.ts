@@ -21,13 +21,18 @@ import {
   releaseText,
   shellWord,
 } from '@ringledger/base'
-import { ALL_CAPABILITIES, Capability, capabilityFields, capabilityMask } from './capabilities.ts'
 import { listenOn } from './listen.ts'
 import { connectionLogLimiter, type NetworkLog, silentLog } from './log.ts'
 import type { PeerPiece } from './peer-batch.ts'
 import type { PeerMessage } from './peer-codec.ts'
 import { type DialerOptions, type PeerAddress, PeerDialer } from './peer-dialer.ts'
-import { type Hello, helloMismatch, PEER_PROTOCOL_VERSION, witnessMismatch } from './peer-hello.ts'
+import {
+  FEATURE_FIELDS,
+  type Hello,
+  helloMismatch,
+  PEER_PROTOCOL_VERSION,
+  witnessMismatch,
+} from './peer-hello.ts'
 import { PeerLink, type PeerLinkOwner } from './peer-link.ts'
 import { readAccepted, takeoverWorks } from './socket-reader.ts'
 import { PeerTls } from './tls/peer-tls.ts'
@@ -39,18 +44,15 @@ export interface PeerHubHandlers<Message extends PeerMessage> {
    * The payload is contiguous in `payload`, from `start` to `end`, and valid only during the call.
    */
   onMessage(from: string, message: Message, payload: Buffer, start: number, end: number): void
-  /** `identity` is absent if the peer runs a release without identities. */
-  onConnected(id: string, identity?: ReplicaIdentity): void
+  onConnected(id: string, identity: ReplicaIdentity): void
   /** Application data sent to each admitted peer: up to 512 ASCII characters. */
   greeting?(): string | undefined
   /** Called before `onConnected`; undefined: the peer has sent none. */
   onGreeting?(id: string, greeting: string | undefined): void
-  /** True: peers that do not support the history of topics are rejected. */
-  needsHistory?(): boolean
   /** The store identity to send to peers. Absent if the replica has none yet. */
   identity?(): ReplicaIdentity
   /** Why a peer with this identity must be rejected; undefined if it may connect. */
-  checkIdentity?(id: string, identity: ReplicaIdentity | undefined): string | undefined
+  checkIdentity?(id: string, identity: ReplicaIdentity): string | undefined
   /** Messages in flight, in either direction, may be lost. */
   onDisconnected(id: string): void
   /**
@@ -127,10 +129,7 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
   readonly #greeting = new Set<PeerLink>()
   readonly #loggedReasons = new Set<string>()
   readonly #rejected = new WeakSet<PeerLink>()
-  readonly #capabilities = new Map<string, number>()
   readonly #entryCapacities = new Map<string, number>()
-  /** Peers whose last handshake showed a release without witnesses. */
-  readonly #unawareOfWitnesses = new Set<string>()
   #witnessIds: readonly string[]
   readonly #tls: PeerTls | undefined
   readonly #run: string = randomUUID()
@@ -201,9 +200,6 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
     this.#isListed = true
     this.#joinsAt = ''
     this.#witnessIds = witnessIdsOf(peers)
-    for (const id of this.#witnessIds.length > 0 ? this.#unawareOfWitnesses : []) {
-      this.drop(id, 'its release does not support witnesses')
-    }
     // A relocated store has no address for replicas that are missing from its settings.
     const wanted = new Map(peers.filter(({ port }) => port > 0).map((peer) => [peer.id, peer]))
     wanted.delete(this.selfId)
@@ -243,66 +239,12 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
     return this.#links.get(to)?.send(message, pieces) ?? false
   }
 
-  /** Whether the peer is connected and serves copies of corrupt entries. */
-  repairs(id: string): boolean {
-    return this.#has(id, Capability.repairs)
-  }
-
-  /** Whether the peer is connected and serves requests about its old commit log. */
-  oldLogs(id: string): boolean {
-    return this.#has(id, Capability.oldLogs)
-  }
-
-  /** Whether the peer is connected and, as the leader, can confirm reads of this node. */
-  confirmsReads(id: string): boolean {
-    return this.#has(id, Capability.reads)
-  }
-
-  /** Whether the peer is connected and supports membership changes. */
-  readsMembers(id: string): boolean {
-    return this.#has(id, Capability.members)
-  }
-
-  #has(id: string, capability: Capability): boolean {
-    return this.isConnected(id) && ((this.#capabilities.get(id) ?? 0) & capability) !== 0
-  }
-
-  /** A mask of the capabilities that every peer has announced in its last handshake. */
-  commonCapabilities(): number {
-    let mask = ALL_CAPABILITIES
-    for (const id of this.#peers.keys()) mask &= this.#capabilities.get(id) ?? 0
-    // Membership changes only in Raft groups in which every replica reads users.
-    return this.#isListed ? mask | Capability.users : mask
-  }
-
   /** The longest entry that the peers accept, as of their last handshakes. */
   entryCapacityBytes(): number {
     return minOf(this.#peers.keys().map((id) => this.#entryCapacities.get(id) ?? Infinity))
   }
 
-  /** This method and the next three are released names. A new capability needs none. */
-  everyPeerReadsUsers(): boolean {
-    return (this.commonCapabilities() & Capability.users) !== 0
-  }
-
-  everyPeerKeepsHistory(): boolean {
-    return (this.commonCapabilities() & Capability.tiered) !== 0
-  }
-
-  everyPeerOrdersByKey(): boolean {
-    return (this.commonCapabilities() & Capability.keyOrder) !== 0
-  }
-
-  everyPeerReadsPops(): boolean {
-    return (this.commonCapabilities() & Capability.pops) !== 0
-  }
-
-  /** The peers that ran a release without witnesses when they were last connected. */
-  peersWithoutWitnesses(): string[] {
-    return [...this.#peers.keys()].filter((id) => this.#unawareOfWitnesses.has(id))
-  }
-
-  /** Undefined unless the peer is connected and has named its release. */
+  /** Undefined unless the peer is connected. */
   releaseOf(id: string): string | undefined {
     return this.#links.get(id)?.release
   }
@@ -355,10 +297,7 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
     link.wasUp = true
     link.run = hello.run
     link.release = hello.release
-    this.#capabilities.set(hello.selfId, capabilityMask(hello))
     this.#entryCapacities.set(hello.selfId, hello.entryCapacityBytes ?? hello.maxEntryBytes)
-    if (hello.witnesses === undefined) this.#unawareOfWitnesses.add(hello.selfId)
-    else this.#unawareOfWitnesses.delete(hello.selfId)
     this.#greeting.delete(link)
     this.#replace(link)
     this.#dialers.get(link.peerId)?.succeeded()
@@ -409,24 +348,16 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
     if (!this.#peers.has(hello.selfId) && !this.#admits(hello)) {
       return `${hello.selfId} is not among this replica's peers: check dLegerPeers`
     }
-    const isKnown = this.#peers.has(hello.selfId) || hello.witnesses === undefined
-    const disagreement = isKnown ? witnessMismatch(ours, hello) : undefined
-    if (disagreement) return disagreement
-    if (hello.tiered !== true && this.#handlers.needsHistory?.()) {
-      return `the broker group keeps history (tiered.retention.time), which the release of ${hello.selfId} does not support: upgrade it`
-    }
-    if (link.peerId === '' && hello.selfId < this.selfId && hello.members !== true) {
-      return `${hello.selfId} has connected to ${this.selfId}, but the replica with the greater id must connect: check dLegerSelfId`
-    }
     const known = this.#peers.get(hello.selfId)
+    const disagreement = known && witnessMismatch(ours, hello)
+    if (disagreement) return disagreement
     const { selfId: id, joinsAt } = hello
     if (known !== undefined && joinsAt !== undefined && joinsAt !== addressOf(known)) {
       const how = `mqadmin replaceMember -o ${shellWord(id)} -i ${shellWord(id)} -m ${shellWord(joinsAt)}`
       return `${id} is already a replica at ${addressOf(known)}: to replace it with this one, run ${how}`
     }
     const other = this.#links.get(hello.selfId)
-    const isOther = other?.run !== undefined && hello.run !== undefined && other.run !== hello.run
-    if (isOther && other.silentTicks <= ALIVE_TICKS) {
+    if (other !== undefined && other.run !== hello.run && other.silentTicks <= ALIVE_TICKS) {
       return `another ${hello.selfId} is connected from ${other.address}: two replicas have this id, so stop one`
     }
     return undefined
@@ -436,8 +367,8 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
    * Whether an unknown replica may connect. After a membership change, either side may have an
    * outdated configuration, which the leader then updates over this connection.
    */
-  #admits({ members, listed }: Hello): boolean {
-    return members === true && (listed === true || this.#isListed)
+  #admits({ listed }: Hello): boolean {
+    return listed === true || this.#isListed
   }
 
   /** Closes the older link first, so that its loss is reported before the new connection. */
@@ -466,7 +397,7 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
       segmentBytes,
       maxEntryBytes,
       entryCapacityBytes: this.#options.entryCapacityBytes,
-      ...capabilityFields(ALL_CAPABILITIES),
+      ...FEATURE_FIELDS,
       witnesses: this.#witnessIds,
       ...(program && { program }),
       ...(this.#isListed ? { listed: true } : {}),

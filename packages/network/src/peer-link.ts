@@ -67,7 +67,7 @@ export class PeerLink implements ByteTaker {
   /** Whether both nodes have accepted each other. */
   up = false
   wasUp = false
-  /** See the HELLO; undefined for older releases. */
+  /** See the HELLO. */
   run: string | undefined
   release: string | undefined
   /** Ticks of the owner's clock since the last bytes arrived. */

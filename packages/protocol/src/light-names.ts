@@ -1,7 +1,7 @@
 /**
  * Names of light queues and their consumer groups, which come from MQTT topics and client ids and
- * may contain `@`. That is also the separator in `topic@group`, and earlier releases halt at a
- * stored name that has one. Invariant: state records and the offset file have a substitute instead.
+ * may contain `@`. That is also the separator in `topic@group`, so a stored name must not
+ * have one. Invariant: state records and the offset file have a substitute instead.
  */
 import { LIGHT_TOPIC_PREFIX } from './names.ts'
 

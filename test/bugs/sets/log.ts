@@ -628,18 +628,6 @@ export const LOG: Bug[] = bugSet('log', { oracle: 'log' }, [
     ],
   },
   {
-    name: 'recovery-ends-on-old-term',
-    breaks: 'under a leader of the older release, recovery ends on a commit of an earlier term',
-    seeds: 200,
-    edits: [
-      [
-        'packages/consensus/src/core/admission.ts',
-        'if (log.termAt(commitPosition) === term) endRec',
-        'endRec',
-      ],
-    ],
-  },
-  {
     name: 'reset-keeps-repairs',
     breaks: 'a replica asks for ever for a corrupt entry that a reset of its log has deleted',
     seeds: 200,

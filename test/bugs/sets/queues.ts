@@ -54,7 +54,7 @@ export const QUEUES: Bug[] = bugSet('queues', { oracle: 'model', from: 490_000_0
   },
   {
     name: 'no-first-offsets',
-    breaks: 'an older release skips the backlog of a queue from which nobody has received',
+    breaks: 'no offset marks the backlog of a queue from which nobody has received',
     oracle: 'test',
     test: [TESTS, 'standard: a queue begins'],
     edits: [[`${SERVICE}/broker-services.ts`, '    sqsQueues,\n', '']],

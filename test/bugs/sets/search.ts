@@ -12,7 +12,11 @@ export const SEARCH: Bug[] = bugSet('search', { oracle: 'search' }, [
     failure: /^newest configuration/,
     scenario: 'log-reset',
     edits: [
-      ['packages/consensus/src/core/follower.ts', '  keepConfiguration(state, message)\n', ''],
+      [
+        'packages/consensus/src/core/follower.ts',
+        '  if (committed !== undefined) takeLists(state, { committed, latest: null })\n',
+        '',
+      ],
     ],
   },
   {
@@ -90,7 +94,7 @@ export const SEARCH: Bug[] = bugSet('search', { oracle: 'search' }, [
     breaks: 'a replica on a restored backup votes as a member',
     failure: SURVIVAL,
     scenario: 'older-copy',
-    // As in 3057885: a store with a log is a member's, unless it has a record of lost entries.
+    // A store with a log is a member's, unless it has a record of lost entries.
     edits: [
       [
         'packages/consensus/src/core/state.ts',

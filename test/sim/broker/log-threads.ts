@@ -3,7 +3,6 @@ import type { PeerMessage } from '@ringledger/consensus'
 import type { LedgerHub, LedgerShared } from '@ringledger/engine/internal'
 import { type FakeDisk, IoAgent, type LogStore, openStore, type Recovered } from '@ringledger/io'
 import type { PeerHubHandlers } from '@ringledger/network'
-import { ALL_CAPABILITIES, Capability } from '@ringledger/network'
 import { Doorbell, LogArena } from 'sharedarraybuffer-ringbuffer'
 import { ledgerSettingsOf } from '../../../packages/broker/src/settings/ledger-settings.ts'
 import { AppendAgent } from '../../../packages/io/src/thread/append-agent.ts'
@@ -14,7 +13,6 @@ import type { ReplicaEnvironment } from './environment.ts'
 import type { Host, Thread } from './event-loop.ts'
 import { watchFreeing } from './freeing.ts'
 import { chargeSyncs, type SlowSyncs, withholdResults } from './gray/slow-syncs.ts'
-import { areAllAnnounced } from './older-replicas.ts'
 
 interface LogHost {
   readonly world: ReplicaEnvironment
@@ -100,10 +98,6 @@ export function hubOf(
       network.nodeGone(number, false)
     },
     send: (to, message, pieces) => !core.isDead && network.send(number, peer(to), message, pieces),
-    commonCapabilities: () =>
-      areAllAnnounced(world.scenario, number, world.loop.nowMs)
-        ? ALL_CAPABILITIES
-        : ALL_CAPABILITIES & ~Capability.pops,
     queuedBytes: (id) => network.queuedBytes(number, peer(id)),
     unflushedPosition: (id) => network.unflushedPosition(number, peer(id)),
     drop: (id) => {

@@ -35,6 +35,7 @@ import { NO_LEGACY_LOG } from '../../../packages/plain-log/src/index.ts'
 import type { NodeSettings } from '../../../packages/settings/src/node-settings.ts'
 import { ensure } from '../failure.ts'
 import { SLOT_MS } from '../scheduler.ts'
+import { ApacheSuccessor } from './apache-successor.ts'
 import { startTier } from './backup/tier.ts'
 import { SimBell } from './bell.ts'
 import type { ReplicaEnvironment } from './environment.ts'
@@ -43,7 +44,6 @@ import type { SlowSyncs } from './gray/slow-syncs.ts'
 import { QueueReader, type Unit } from './history.ts'
 import { EAGER_QUEUES, SHIPPED_WINDOW, WINDOW } from './limits.ts'
 import { hubOf, startAppend, startIo } from './log-threads.ts'
-import { OlderLeader } from './older-replicas.ts'
 import { disturbPops, overwriteDeliveries } from './overwritten-deliveries.ts'
 import { readerClock, readerDisk } from './reader-disk.ts'
 import { Registration } from './registration.ts'
@@ -349,7 +349,7 @@ export class SimProcess {
     this.broker = broker
     overwriteDeliveries(broker.port, world)
     disturbPops(broker, world)
-    const olderLeader = history && new OlderLeader(broker, world.scenario)
+    const apacheSuccessor = history && new ApacheSuccessor(broker)
     let rounds = 0
     bell.repeat(() => {
       const rest = this.#restOfDuty
@@ -371,7 +371,7 @@ export class SimProcess {
       reader?.readNew()
       if (++rounds % ROUNDS_PER_CHECK !== 0) return
       broker.agent.checkInvariants()
-      olderLeader?.checkOffsets()
+      apacheSuccessor?.checkOffsets()
     })
   }
 

@@ -10,9 +10,6 @@ import type { Step } from './script.ts'
 import type { Service } from './service.ts'
 import type { Site } from './site.ts'
 
-const REPETITION_MS = 400
-const MAX_REPETITIONS = 50
-
 /** Adds these deletions to a quarter of the scripts. */
 export function withDeletions(script: readonly string[], random: Random): string[] {
   if (random() >= 0.25) return [...script]
@@ -99,21 +96,10 @@ export async function dropTopic(
   if (owners.length === 0) return
   const command = ['deleteGroupOffset', '-g', group, '-t', topic]
   const run = () => cluster.mqadmin([...command, '--yes'])
-  const attempt = () => afterAdvisedWait(cluster, run, (result) => result.output)
-  let { exitCode, output } = await attempt()
-  // An older replica may come between the check and the change. docs/reference/mqadmin.md: the
-  // command then "finishes on the others, exits with 1, and says what is left".
-  const isIncomplete = output.includes('the change is incomplete')
-  for (let count = 0; isIncomplete && exitCode !== 0; count++) {
-    const mayFinish = output.includes('every replica') && count < MAX_REPETITIONS
-    ensure(mayFinish, `a drop stays incomplete: ${output}`)
-    await cluster.loop.pass(REPETITION_MS)
-    ;({ exitCode, output } = await attempt())
-  }
+  const { exitCode, output } = await afterAdvisedWait(cluster, run, (result) => result.output)
   if (exitCode !== 0) {
-    const mayBeOld = owners.some(({ broker }) => broker.nodes.length > 1)
     const isInUse = service !== undefined && output.includes('consumer of')
-    ensure(isInUse || (mayBeOld && output.includes('every replica')), `a drop fails: ${output}`)
+    ensure(isInUse, `a drop fails: ${output}`)
     return
   }
   await service?.stop(sites)

@@ -167,7 +167,7 @@ function ordinaryScriptOf(seed: number): string[] {
     B: '{true|false}',
   }
   const fill = (template: string): string => expand(random, template, names)
-  const replicas = `replicas=3${seed % 3 === 0 ? ' witness' : ''}${seed % 5 < 3 ? ' older' : ''}`
+  const replicas = `replicas=3${seed % 3 === 0 ? ' witness' : ''}`
   const setup = fill(
     `cluster seed=${seed} {|||${replicas}} {|||||brokers=2} {||||users} {||bucket} {|configured}`,
   )

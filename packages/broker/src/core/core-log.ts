@@ -50,8 +50,6 @@ export interface RaftLog extends CoreLog {
   /** The port for peers; 0 when none is open. */
   readonly peerPort: number
   readonly damagedEntries: number
-  /** A mask of what every replica has announced on its latest connection. */
-  readonly commonCapabilities: number
   readonly groupView: RaftGroupView
   readonly health: OwnHealth
   readonly groupId: string

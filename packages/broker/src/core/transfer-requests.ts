@@ -7,7 +7,6 @@ import type { ForeignMessage } from '@ringledger/engine/internal'
 import { followerBrokerId } from '@ringledger/settings'
 import type { CoreLog, RaftLog } from './core-log.ts'
 
-/** Releases before 0.4.0 ignore both. */
 const REQUEST = 'memberTransfer'
 const FAILURE = 'memberTransferFailed'
 

@@ -121,7 +121,7 @@ export class MetricsServer {
       )
   }
 
-  /** For HAProxy's `disable-on-404`. It is a query because replicas of 0.2.0 ignore that. */
+  /** For HAProxy's `disable-on-404`. */
   #respondBalancer(response: ServerResponse): void {
     const status = BALANCER_STATUS[this.#source.balancing()]
     respondText(response, status, status === 200 ? 'yes' : this.#source.notLeading())

@@ -115,7 +115,7 @@ async function knows(client: RemotingClient, brokerName: string): Promise<boolea
     throw new Error(`code ${record.code}`)
   }
   if (parseKnownBroker(record.ext.value ?? '')?.isFounded) return true
-  // Apache's name servers and those of 0.4.0 show only a broker group that runs.
+  // Apache's name servers show only a broker group that runs.
   const table = { code: RequestCode.GET_BROKER_CLUSTER_INFO, language: 'OTHER' } as const
   const { body } = await client.request(table, TIMEOUT_MS)
   const { brokerAddrTable } = asJsonObject(parseJsonBody(body), 'the cluster table')

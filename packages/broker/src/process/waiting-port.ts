@@ -35,7 +35,7 @@ export class WaitingPort {
       { host: bindAddress, port: listenPort, tls: tls?.server, log },
     )
     if (key === undefined) return
-    // A relay would otherwise take this replica for one of an older release.
+    // A relay would otherwise take this replica for one of Apache's brokers.
     this.#listener.acceptForwarded({
       key,
       isOpen: () => false,

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { FakeClock, failOnContained, hasSpaceFor, seededRandom } from '@ringledger/base'
 import { NodeDisk, OpenMode, withFile } from '@ringledger/io/readers'
-import { ALL_CAPABILITIES, MemoryBudget } from '@ringledger/network'
+import { MemoryBudget } from '@ringledger/network'
 import {
   encodeCommand,
   encodeHost,
@@ -79,7 +79,6 @@ export class TestBroker {
   readonly lookups: { request: LookupRequest; done(result: unknown): void }[] = []
   /** The result of a probe of the bucket. Undefined: it hangs. */
   bucketProblem: string | undefined = ''
-  commonCapabilities: number = ALL_CAPABILITIES
   segments: LogSegment[] = []
   pendingRemovals = 0
   usedRatios: { log: number; rest: number } = { log: 0.5, rest: 0.5 }
@@ -159,7 +158,6 @@ export class TestBroker {
       processId: 4711,
       segments: this.#logSegments(),
       usedRatios: () => this.usedRatios,
-      everyReplicaHas: (capability) => (this.commonCapabilities & capability) !== 0,
       diskFull: (kind = 'message') => !hasSpaceFor(kind, this.port.diskLevel),
       damagedEntries: () => 0,
       budget: new MemoryBudget(allocateClientMemory(this.settings.clientMemorySizeBytes)),

@@ -10,17 +10,13 @@ import {
   LogRateLimiter,
 } from '@ringledger/base'
 import type { SendMeters } from '@ringledger/hot-path'
-import { Capability, type MemoryBudget } from '@ringledger/network'
+import type { MemoryBudget } from '@ringledger/network'
 import {
   decodeCommand,
   encodeCommand,
   isRetryTopic,
   LANE_PROPERTY,
-  ORDER_LEVEL,
-  orderLevelOf,
   requestName,
-  SqsAttribute,
-  sqsTopicOf,
   UniqueIds,
 } from '@ringledger/protocol'
 import { hasBackup, isPlain } from '@ringledger/settings'
@@ -28,7 +24,6 @@ import {
   checkFitsSnapshot,
   HISTORY_RETENTION,
   historyRetentionMs,
-  isAccessRecord,
   LatestTables,
   parseDelayLevels,
   type StateRecord,
@@ -101,9 +96,7 @@ const SYSTEM_ERROR = 1
 const SYSTEM_BUSY = 2
 
 export interface AgentDependencies
-  extends Needs<
-    'clock' | 'damagedEntries' | 'diskFull' | 'everyReplicaHas' | 'port' | 'random' | 'settings'
-  > {
+  extends Needs<'clock' | 'damagedEntries' | 'diskFull' | 'port' | 'random' | 'settings'> {
   readonly budget: MemoryBudget
   readonly store: StoreView
   readonly report: BrokerReport
@@ -201,7 +194,6 @@ function createTables(
     uniqueIds: new UniqueIds(addressTail(ownHost(settings)), dependencies.processId, random),
     delayLevelsMs: parseDelayLevels(settings.messageDelayLevel),
     startedAtMs: clock.wallMs(),
-    everyReplicaHas: local.everyReplicaHas,
     diskFull: dependencies.diskFull,
     damagedEntries: dependencies.damagedEntries,
     ...{ respond, log, guard },
@@ -368,43 +360,22 @@ function createResponder(
   }
 }
 
-/** An older replica would halt at the new records, or as the leader ignore an attribute. */
+/** @throws LedgerError if the record must not enter the log */
 function checkChange(
   record: StateRecord,
   latest: LatestTables,
   dependencies: AgentDependencies,
 ): void {
-  const { store, everyReplicaHas } = dependencies
-  const { accessVersion, history } = store.state
-  const need = (capability: Capability, change: string, feature = 'it'): void => {
-    if (everyReplicaHas(capability)) return
-    const reason = `${change} only when every replica of the broker group is connected and runs a version that supports ${feature}`
-    throw new LedgerError('BAD_REQUEST', reason)
-  }
-  const beginsUsers = isAccessRecord(record) && accessVersion.counter === 0
-  if (beginsUsers) need(Capability.users, 'users can be created', 'them')
+  const { store } = dependencies
+  const { history } = store.state
   const hasHistory = record.kind === 'topic' && historyRetentionMs(record.config) !== undefined
   // A leader that lacks the bucket must still change such a topic, and write its retries.
   const isNew = hasHistory && !history.topics.has(record.config.topicName)
   if (isNew && !isRetryTopic(record.config.topicName)) checkCanPack(dependencies)
-  if (hasHistory && !history.isEnabled) need(Capability.tiered, `${HISTORY_RETENTION} can be set`)
-  const beginsKeyOrder =
-    record.kind === 'group' &&
-    orderLevelOf(record.config) === 'key' &&
-    orderLevelOf(store.state.groups.get(record.config.groupName)) !== 'key'
-  if (beginsKeyOrder) need(Capability.keyOrder, `${ORDER_LEVEL}=key can be set`)
   if (record.kind === 'group') {
-    const topic = sqsTopicOf(record.config)
-    if (
-      topic !== undefined &&
-      topic !== sqsTopicOf(store.state.groups.get(record.config.groupName))
-    ) {
-      need(Capability.sqsQueues, `${SqsAttribute.TOPIC} can be set`, 'it (0.7.0 or later)')
-    }
     const attribute = derivingAttributeOf(record.config)
     const begins =
       attribute !== derivingAttributeOf(store.state.groups.get(record.config.groupName))
-    if (attribute && begins) need(Capability.derivedGroups, `${attribute} can be set`)
     const problem =
       begins && attribute === LANE_PROPERTY && isPlain(dependencies.settings)
         ? `the attribute ${LANE_PROPERTY} is rejected: lanes require a Raft log (enableDLegerCommitLog=true)`

@@ -184,12 +184,8 @@ export const CORRUPT_WORD_AT = 68
  * its last reset, or at startup if it was never reset.
  */
 export const LOG_START_WORD_AT = 72
-/** Byte offset in `coreState` of the mask of capabilities that every replica has. */
-export const CAPABILITIES_WORD_AT = 80
 /** Byte offset in `coreState` of the number of user and ACL changes. */
 export const ACCESS_CHANGES_WORD_AT = 84
-/** Byte offset in `coreState` of a word that the broker thread sets once history is enabled. */
-export const HISTORY_ENABLED_WORD_AT = 92
 /** Byte offset in `coreState` of a 64-bit word: the store's `derivedPosition` at its start. */
 export const DERIVED_WORD_AT = 112
 /** Byte offset in `coreState` of a word that is 1 while dispatch waits at an unreadable entry. */

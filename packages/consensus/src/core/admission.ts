@@ -53,16 +53,6 @@ export function endRecoveryAt(state: RaftState, untilPosition: number): void {
   state.healing = { ...state.healing, untilPosition }
 }
 
-/**
- * A leader of a release without identities never admits replicas, and counts all of them. The best
- * available substitute is to wait for a commit in its own term.
- */
-export function endRecoveryUnderOlderLeader(state: RaftState, commitPosition: number): void {
-  const { log, verifiedEnd, term } = state
-  if (commitPosition <= log.firstPosition || commitPosition > verifiedEnd) return
-  if (log.termAt(commitPosition) === term) endRecoveryAt(state, commitPosition)
-}
-
 /** Leader: the next entry is the first that was written with knowledge of the peer's disk. */
 export function recordNewDisk(state: RaftState, progress: Progress): void {
   if (counts(state, progress.id)) progress.admitAfterPosition = -1

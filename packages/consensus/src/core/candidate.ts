@@ -171,8 +171,8 @@ export function onOwnVoteSaved(state: RaftState): void {
   settle(state, 'refused')
 }
 
-function responseOf({ granted, learns }: PreVoteReply | VoteReply): VoteResponse {
-  return granted && learns !== true ? VoteResponse.granted : VoteResponse.rejected
+function responseOf({ granted }: PreVoteReply | VoteReply): VoteResponse {
+  return granted ? VoteResponse.granted : VoteResponse.rejected
 }
 
 function outcomeOf(state: RaftState, responses: ReadonlyMap<NodeId, VoteResponse>): Tally {

@@ -353,8 +353,8 @@ export class FakeCluster {
 
 function connect(one: FakeDriver, other: FakeDriver): void {
   const [ofOne, ofOther] = [one.shownIdentity, other.shownIdentity]
-  one.connected(other.id, true, ofOther)
-  other.connected(one.id, true, ofOne)
+  one.connected(other.id, ofOther)
+  other.connected(one.id, ofOne)
 }
 
 function checkMatching(left: readonly FakeEntry[], right: readonly FakeEntry[]): void {

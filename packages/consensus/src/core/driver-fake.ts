@@ -165,8 +165,8 @@ export class FakeDriver {
     return this.identity && this.raft.identity
   }
 
-  connected(id: string, readsLists = true, identity?: ReplicaIdentity): void {
-    this.raft.step({ type: 'peerConnected', id, readsLists, identity })
+  connected(id: string, identity?: ReplicaIdentity): void {
+    this.raft.step({ type: 'peerConnected', id, identity })
     this.act()
   }
 

@@ -5,7 +5,7 @@
  *   of this term's leader.
  */
 import { Standing } from '@ringledger/base'
-import { beginRecovery, endRecoveryAt, endRecoveryUnderOlderLeader } from './admission.ts'
+import { beginRecovery, endRecoveryAt } from './admission.ts'
 import { adoptGroupId, isFounding } from './founding.ts'
 import { changeIdentity, counts, isRecovering } from './identity.ts'
 import { applyLists, hasMember, takeLists } from './membership.ts'
@@ -36,9 +36,6 @@ export function onAppend(state: RaftState, message: Append): void {
   state.commitTo(
     Math.max(state.commitPosition, Math.min(message.commitPosition, state.verifiedEnd)),
   )
-  if (state.healing !== null && !state.identities.has(message.from)) {
-    endRecoveryUnderOlderLeader(state, message.commitPosition)
-  }
   if (endsBeforeOlderCommit(state, message)) {
     reply(state, message.from, true, message.endPosition, NO_TERM, state.leaderRound)
     return
@@ -121,8 +118,9 @@ export function onRemoved(state: RaftState, { from, committed }: Removed): void 
 }
 
 function restartLog(state: RaftState, message: Install): void {
-  const { firstPosition, firstIndex } = message
-  keepConfiguration(state, message)
+  const { firstPosition, firstIndex, committed } = message
+  // The log is about to skip entries, so it will no longer show which configuration was committed.
+  if (committed !== undefined) takeLists(state, { committed, latest: null })
   const lost = state.healing ?? { untilPosition: 0, term: 0 }
   const untilPosition = Math.max(lost.untilPosition, state.log.endPosition, firstPosition)
   const term = Math.max(lost.term, state.term)
@@ -134,17 +132,6 @@ function restartLog(state: RaftState, message: Install): void {
   state.effects.reset = { position: firstPosition, index: firstIndex, untilPosition, term }
   applyLists(state)
   state.commitTo(firstPosition)
-}
-
-/**
- * The log is about to skip entries, so it will no longer show which configuration was committed.
- */
-function keepConfiguration(state: RaftState, { from, committed, firstPosition }: Install): void {
-  if (committed !== undefined) takeLists(state, { committed, latest: null })
-  const { latest } = state.lists
-  if (latest === null || latest.firstPosition >= firstPosition || state.identities.has(from)) return
-  // 3057885 sends no configuration with an install, but does on each new connection.
-  state.closeLink(from, 'the membership configuration is needed again after the reset of the log')
 }
 
 /**

@@ -85,9 +85,7 @@ function proposedId(state: RaftState): string {
   return hash.toString(16).padStart(16, '0')
 }
 
-/**
- * This replica votes to bootstrap the Raft group `groupId`, which is empty for an older release.
- */
+/** This replica votes to bootstrap the Raft group `groupId`. */
 export function becomeFounder(state: RaftState, continuesLog: boolean, groupId = ''): void {
   if (isRecovering(state.healing)) {
     state.healing = null
@@ -120,14 +118,17 @@ export function leadGroup(state: RaftState): void {
   if (state.voters.length === 0) commitGroupId(state)
 }
 
-/** The leader of a Raft group without an id proposes one once every replica can save it. */
+/**
+ * The leader of a Raft group without an id proposes one once every replica can save it. Stores that
+ * Apache's DLedger or 0.1.0 wrote have none.
+ */
 export function proposeGroupId(state: RaftState): void {
   if (state.identity.groupId !== '' || state.identity.diskId === '') return
   let groupId = ''
   let isEveryoneReady = true
   for (const { id, connected, matchPosition } of state.peers) {
     const theirs = state.identities.get(id)
-    // This replica ran the older release when the id was committed. The chained checksums prove
+    // This store had no identity yet when the id was committed. The chained checksums prove
     // that a peer which accepted an entry of this term has the same log, and so the same Raft
     // group.
     if (theirs?.groupCommitted === true && matchPosition > state.termStartPosition) {

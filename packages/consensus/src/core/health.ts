@@ -11,7 +11,7 @@ import type { Progress } from './progress.ts'
 import { majorityOf } from './quorum.ts'
 import type { RaftState } from './state.ts'
 
-/** A full disk also travels in every reply, which is all that releases before 0.4.0 report. */
+/** A full disk also travels in every reply, which may arrive before the health report. */
 export function degradationOf(state: RaftState, id: NodeId): Degradation | undefined {
   const { selfId } = state.config
   const isFull =

@@ -3,8 +3,8 @@
  * - Replicas with different committed Raft group ids exchange nothing.
  * - A leader counts a peer only if the peer's current disk has been admitted.
  *
- * Identities are exchanged when a link opens and announced when they change. A peer of a release
- * without identities has no entry in `state.identities`, and is treated as admitted.
+ * Identities are exchanged when a link opens and announced when they change. A peer that has
+ * never connected has no entry in `state.identities`.
  */
 import { type ReplicaIdentity, Standing, UNKNOWN_LOSS } from '@ringledger/base'
 import type { NodeId } from './config.ts'
@@ -74,19 +74,11 @@ export function hasGroupId(state: RaftState, id: NodeId): boolean {
   return groupId === '' || (state.identities.get(id)?.groupId ?? groupId) === groupId
 }
 
-/**
- * Why two replicas must not link, for an operator; undefined if they may. `theirs` is undefined
- * for a release without identities.
- */
+/** Why two replicas must not link, for an operator; undefined if they may. */
 export function identityConflict(
   ours: ReplicaIdentity,
-  theirs: ReplicaIdentity | undefined,
+  theirs: ReplicaIdentity,
 ): string | undefined {
-  if (theirs === undefined) {
-    return ours.restored
-      ? 'this Raft group was restored, and the peer runs an older release'
-      : undefined
-  }
   if (ours.groupId !== '' && ours.groupId === theirs.groupId) return undefined
   const remedy = 'check the addresses, or start the misplaced replica with an empty store'
   if (ours.groupCommitted && theirs.groupCommitted) {
@@ -108,7 +100,8 @@ function excludes(one: ReplicaIdentity, other: ReplicaIdentity): boolean {
 
 /** Closes the link to a peer of another Raft group, and returns the reason if it did. */
 export function rejectIfForeign(state: RaftState, id: NodeId): string | undefined {
-  const reason = identityConflict(identityOf(state), state.identities.get(id))
+  const theirs = state.identities.get(id)
+  const reason = theirs && identityConflict(identityOf(state), theirs)
   if (reason === undefined) return undefined
   state.links.delete(id)
   const progress = state.peer(id)

@@ -3,16 +3,15 @@
  * every message and effect is written to the trace.
  *
  * Commands, one per line. The commands of one block have a common trace.
- *   group 3 [leader=n1] [hold] [preferred=n2;n1] [batch=400] [inflight=1600] [joining=1] [old=n2]
- *           [empty] [wait=40] [unnamed] [legacy=n1] [grace=2]
+ *   group 3 [leader=n1] [hold] [preferred=n2;n1] [batch=400] [inflight=1600] [joining=1]
+ *           [empty] [wait=40] [unnamed] [grace=2]
  *                             starts nodes n0 to n2, connected to each other. Disks sync
  *                             automatically without `hold`. Comes after `log` and `saved`.
- *                             `joining`: extra nodes, which are not in the Raft group yet. `old`:
- *                             this one runs a release without membership changes. They
- *                             are members of the group `g`,
+ *                             `joining`: extra nodes, which are not in the Raft group yet.
+ *                             The others are members of the group `g`,
  *                             unless they are `empty` (and found one, by majority after
- *                             `wait` ticks) or `unnamed` (upgraded, without a group id). `legacy`:
- *                             this one runs a release without identities. `grace`: of a transfer
+ *                             `wait` ticks) or `unnamed` (upgraded, without a group id).
+ *                             `grace`: of a transfer
  *   log n1 1 1 3              the disk of n1 has entries of these terms (100 bytes each)
  *   saved n1 3 [n2]           the saved term and vote of n1
  *   tick n0 5 | tick all 5    ticks; after each one all messages are delivered
@@ -25,8 +24,7 @@
  *   hold n0 | release n0      the disk of n0 waits for `sync` | syncs automatically again
  *   cut n0 | heal             the network loses everything from and to n0 | nothing any more
  *   stop n0 | continue n0     SIGSTOP: n0 keeps state and sockets | runs on, and reads what arrived
- *   close n0 n1 | connect     closes the link between two nodes | opens it again; with `old` behind
- *                             the second node, that one runs an older release now
+ *   close n0 n1 | connect     closes the link between two nodes | opens it again
  *   crash n0 | restart n0     n0 loses what is not synced, and its links close | starts again
  *   empty n0                  replaces the disk of n0, which is down, by an empty one
  *   backup n0 | restore n0    copies its disk | replaces its disk, while it is down, by that copy
@@ -175,7 +173,7 @@ export class Interaction {
       this.#nodes.set(selfId, driver)
     }
     for (const node of this.#nodes.values()) {
-      for (const id of this.#others(node)) this.#link(node, id, id === options.get('old'))
+      for (const id of this.#others(node)) this.#link(node, id)
     }
     for (const node of this.#nodes.values()) this.#turnEnds(node)
     this.#deliver(MAX_DELIVERIES)
@@ -200,7 +198,7 @@ export class Interaction {
     else if (name === 'stop') this.#stopped.add(first)
     else if (name === 'continue') this.#stopped.delete(first)
     else if (name === 'close') this.#close(first, second)
-    else if (name === 'connect') this.#connect(first, second, words[2] === 'old')
+    else if (name === 'connect') this.#connect(first, second)
     else if (name === 'crash') this.#crash(this.#node(first))
     else if (name === 'restart') this.#restart(this.#node(first))
     else if (name === 'damage') this.#corruption(this.#node(first), Number(second))
@@ -224,9 +222,8 @@ export class Interaction {
     return true
   }
 
-  #link(node: FakeDriver, id: string, isOld: boolean): void {
-    const isKnown = !isOld && node.identity !== undefined
-    node.connected(id, !isOld, isKnown ? this.#node(id).shownIdentity : undefined)
+  #link(node: FakeDriver, id: string): void {
+    node.connected(id, this.#node(id).shownIdentity)
   }
 
   #identity({ id, raft }: FakeDriver): void {
@@ -390,7 +387,7 @@ export class Interaction {
     }
   }
 
-  #connect(left: string, right: string, isRightOld = false): void {
+  #connect(left: string, right: string): void {
     this.#closed.delete(pair(left, right))
     for (const [id, other] of [
       [left, right],
@@ -398,7 +395,7 @@ export class Interaction {
     ] as const) {
       const node = this.#node(id)
       if (!node.alive) continue
-      this.#link(node, other, isRightOld && other === right)
+      this.#link(node, other)
       this.#turnEnds(node)
     }
   }
@@ -491,8 +488,7 @@ function identityOf(
   id: string,
   isMember: boolean,
   options: ReadonlyMap<string, string>,
-): { identity?: ReplicaIdentity } {
-  if (id === options.get('old') || id === options.get('legacy')) return {}
+): { identity: ReplicaIdentity } {
   if (!isMember || options.has('empty')) return { identity: { ...NO_IDENTITY, diskId: id } }
   return { identity: memberOf(options.has('unnamed') ? '' : 'g', id) }
 }

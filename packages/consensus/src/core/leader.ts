@@ -88,8 +88,7 @@ export function broadcast(state: RaftState): void {
     if (!progress.connected) continue
     recordNewDisk(state, progress)
     if (!isSettledWith(state, progress.id)) announce(state, progress.id, true)
-    const lacksList = !isConfigured && !progress.hasList
-    if (lacksList && state.readsLists.get(progress.id)) offerLists(state, progress.id)
+    if (!isConfigured && !progress.hasList) offerLists(state, progress.id)
     sendEmpty(state, progress)
     if (progress.isWitness) sendFloor(state, progress)
   }

@@ -12,7 +12,6 @@ import type { Member } from '@ringledger/protocol'
 import type { NodeId } from './config.ts'
 import { diskLevelOf } from './health.ts'
 import { counts } from './identity.ts'
-import { CONFIGURED } from './membership.ts'
 import { canBeSaved } from './membership-format.ts'
 import type { MembershipChange } from './messages.ts'
 import { type Progress, ProgressState } from './progress.ts'
@@ -54,12 +53,6 @@ function rejectionOf(state: RaftState, change: MembershipChange): string {
     return 'this leader has not committed an entry of its own term yet'
   }
   if (state.lists.latest !== null) return 'another membership change is in progress'
-  // A disconnected replica is no obstacle: it receives no entry before it has saved the
-  // configuration.
-  const unable = state.peerIds.find((id) => id !== change.id && state.readsLists.get(id) === false)
-  if (unable !== undefined && state.list.firstPosition === CONFIGURED) {
-    return `${unable} runs an older release: upgrade it first`
-  }
   return rejectionOfMember(state, change) || rejectionOfWitnesses(state, change)
 }
 

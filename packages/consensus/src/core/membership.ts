@@ -42,8 +42,6 @@ export interface MemberState {
   readonly everyone: Map<NodeId, Progress>
   /** The connected replicas, whether or not they are in the configuration. */
   readonly links: Set<NodeId>
-  /** For each replica, whether it supported membership changes when it was last connected. */
-  readonly readsLists: Map<NodeId, boolean>
   /** Leader: the change that was begun and is not committed yet. */
   readonly change: MembershipChange | null
   peer(id: NodeId): Progress | undefined
@@ -160,7 +158,7 @@ export function takeLists(state: MemberState, message: Memberships): boolean {
 export function notifyRemoved(state: MemberState, id: NodeId): void {
   const { committed } = state.lists
   if (committed.firstPosition === CONFIGURED) return
-  if (!state.links.has(id) || !state.readsLists.get(id)) return
+  if (!state.links.has(id)) return
   if (hasMember(committed, id) || hasMember(state.list, id)) return
   const { term, config } = state
   state.send({ type: 'removed', from: config.selfId, to: id, term, committed })

@@ -22,9 +22,8 @@ function isSpan(value: unknown): boolean {
   return isCount(span.term, 0) && isCount(span.firstPosition, 0) && isCount(span.firstIndex, 0)
 }
 
-function isVoteResponse({ granted, reason, learns, hasLostPower }: Fields): boolean {
+function isVoteResponse({ granted, reason, hasLostPower }: Fields): boolean {
   if (hasLostPower !== undefined && typeof hasLostPower !== 'boolean') return false
-  if (learns !== undefined && typeof learns !== 'boolean') return false
   return typeof granted === 'boolean' && REJECTIONS.has(reason)
 }
 

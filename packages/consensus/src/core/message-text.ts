@@ -15,7 +15,7 @@ export function describeMessage(message: PeerMessage): string {
     }
     case 'preVoteReply':
     case 'voteReply':
-      return `${head} ${message.granted ? 'granted' : `rejected: ${message.reason}`}${message.learns ? ', learns' : ''}`
+      return `${head} ${message.granted ? 'granted' : `rejected: ${message.reason}`}`
     case 'append': {
       const range = `${message.prevTerm}@${message.prevPosition}..${message.endPosition}`
       return `${head} ${range} commit=${message.commitPosition} round=${message.round}`

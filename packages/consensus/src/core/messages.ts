@@ -95,8 +95,6 @@ export interface PreVoteReply extends Addressed {
   readonly askedTick: number
   readonly granted: boolean
   readonly reason: VoteRefusal
-  /** See `VoteReply`. */
-  readonly learns?: boolean
 }
 
 export interface Vote extends Addressed {
@@ -113,8 +111,6 @@ export interface VoteReply extends Addressed {
   readonly type: 'voteReply'
   readonly granted: boolean
   readonly reason: VoteRefusal
-  /** Sent only by 3057885, whose replicas respond on a new disk. Such a vote does not count. */
-  readonly learns?: boolean
   /** The voter may lack entries that it has acknowledged: see `PowerLoss`. */
   readonly hasLostPower?: boolean
 }
@@ -267,7 +263,7 @@ export interface Health {
    * or else 0. A leader thus compares its present with a follower's worst.
    */
   readonly lagMs: number
-  /** Absent for a peer that writes nothing to a full disk: a library, or a release before 0.4.0. */
+  /** Absent for a peer that writes nothing to a full disk, such as a library. */
   readonly diskLevel?: DiskLevel | undefined
 }
 
@@ -288,9 +284,7 @@ export type LocalMessage =
   | {
       readonly type: 'peerConnected'
       readonly id: NodeId
-      /** Whether it supports membership changes. Older releases do not. */
-      readonly readsLists?: boolean
-      /** Absent if it runs a release without identities. */
+      /** Absent only in tests and benchmarks, where the peer then counts as admitted. */
       readonly identity?: ReplicaIdentity | undefined
     }
   /** A connection was rejected because of `identityConflict`. */

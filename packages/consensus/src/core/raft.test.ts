@@ -455,7 +455,7 @@ test('only a member, not a replica on a new disk, can report that this one was r
   const votersAfter = (standing) => {
     const raft = start({ terms: [1] })
     const identity = { diskId: 'd1', standing, groupId: '', groupCommitted: false, restored: false }
-    raft.step({ type: 'peerConnected', id: 'n1', readsLists: true, identity })
+    raft.step({ type: 'peerConnected', id: 'n1', identity })
     raft.step({ type: 'removed', from: 'n1', to: 'n0', term: 1, committed })
     return raft.memberList.members.map(({ id }) => id).sort()
   }

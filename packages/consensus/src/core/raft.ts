@@ -340,7 +340,7 @@ export class Raft {
     const { from, to } = message
     if (to !== state.config.selfId) return
     // The sender may have been added in a configuration that this replica does not have yet.
-    if (state.peer(from) === undefined && !state.readsLists.get(from)) return
+    if (state.peer(from) === undefined && !state.identities.has(from)) return
     if (!isOfThisGroup(state, message)) return
     state.messageTicks.set(from, state.now)
     switch (message.type) {
@@ -414,7 +414,7 @@ export class Raft {
         onAppended(state, message.endPosition, message.lastIndex)
         break
       case 'peerConnected':
-        this.#onConnected(message.id, message.readsLists === true, message.identity)
+        this.#onConnected(message.id, message.identity)
         break
       case 'peerRejected':
         onRejected(state, message.id, message.reason)
@@ -515,15 +515,14 @@ export class Raft {
     if (state.role === Role.leader) onPeerIdentity(state)
   }
 
-  #onConnected(id: NodeId, readsLists: boolean, identity: ReplicaIdentity | undefined): void {
+  #onConnected(id: NodeId, identity: ReplicaIdentity | undefined): void {
     const state = this.#state
     const progress = state.peer(id)
     // Acknowledgements of another disk do not apply to this one.
     if (state.identities.get(id)?.diskId !== identity?.diskId) {
       progress?.resetForTerm(state.log.endPosition, progress.heardTick)
     }
-    if (identity === undefined) state.identities.delete(id)
-    else state.identities.set(id, identity)
+    if (identity !== undefined) state.identities.set(id, identity)
     const conflict = rejectIfForeign(state, id)
     if (conflict !== undefined) {
       onRejected(state, id, conflict)
@@ -532,7 +531,6 @@ export class Raft {
     state.foreign.delete(id)
     state.links.add(id)
     state.outOfReach.delete(id)
-    state.readsLists.set(id, readsLists)
     meetPeer(state, id)
     // This identity may have changed since the handshake. A leader sends it with heartbeats.
     if (state.role !== Role.leader && !isSettledWith(state, id)) announce(state, id, true)

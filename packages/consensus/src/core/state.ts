@@ -75,7 +75,6 @@ export class RaftState implements MemberState {
   scratch: Float64Array = new Float64Array(1)
   readonly everyone: Map<NodeId, Progress> = new Map()
   readonly links: Set<NodeId> = new Set()
-  readonly readsLists: Map<NodeId, boolean> = new Map()
   change: MembershipChange | null = null
   effects: Effects = noEffects()
 

@@ -42,24 +42,19 @@ export function onPreVote(state: RaftState, message: PreVote): void {
   })
 }
 
-/** Releases without identities omit the field. Their candidate bootstraps if it has no log. */
-function foundsGroup(state: RaftState, { from, founds, lastTerm }: PreVote | Vote): boolean {
-  return founds !== undefined || (lastTerm === NO_TERM && !state.identities.has(from))
-}
-
 function continuesLog(state: RaftState, { from, lastTerm }: PreVote | Vote): boolean {
   return lastTerm !== NO_TERM || state.identities.get(from)?.restored === true
 }
 
 function mayRespond(state: RaftState, message: PreVote | Vote): boolean {
   const { standing, groupId } = state.identity
-  if (!foundsGroup(state, message)) {
+  if (message.founds === undefined) {
     if (standing === Standing.new) beginRecovery(state)
     return state.healing === null
   }
   if (isVetoed(state) && !continuesLog(state, message)) return false
   // A founder of this same Raft group may have crashed before it saved that it had won.
-  if (standing === Standing.member && (message.founds ?? groupId) !== groupId) return false
+  if (standing === Standing.member && message.founds !== groupId) return false
   // The candidate needs every vote, so entries that this log has discarded cannot be overlooked.
   if (isRestoring(state) && !isRecovering(state.healing)) return true
   return state.healing === null || mayJoinRestored(state, message.from)
@@ -100,7 +95,7 @@ export function onVote(state: RaftState, message: Vote): void {
   const granted = reason === VoteRefusal.none
   if (granted) {
     const isMember = state.identity.standing === Standing.member
-    if (!isMember && foundsGroup(state, message)) {
+    if (!isMember && message.founds !== undefined) {
       becomeFounder(state, continuesLog(state, message), message.founds)
     }
     if (state.votedFor === null) {

@@ -11,21 +11,10 @@ export type LedgerHub = Pick<
   PeerHub<PeerMessage>,
   'port' | 'listen' | 'close' | 'send' | 'queuedBytes' | 'unflushedPosition' | 'drop'
 > & {
-  /** Whether the peer serves copies of corrupt entries. If absent, every peer does. */
-  repairs?(id: string): boolean
-  /** Whether the peer can confirm reads of this node. Absent: every peer can. */
-  confirmsReads?(id: string): boolean
-  /** Absent: every peer runs this release. */
-  commonCapabilities?(): number
+  /** If absent, every peer counts as connected. */
+  isConnected?(id: string): boolean
   entryCapacityBytes?(): number
-  everyPeerReadsUsers?(): boolean
-  everyPeerKeepsHistory?(): boolean
-  everyPeerOrdersByKey?(): boolean
-  everyPeerReadsPops?(): boolean
-  peersWithoutWitnesses?(): string[]
   releaseOf?(id: string): string | undefined
-  /** Whether the peer supports membership changes. If absent, every peer does. */
-  readsMembers?(id: string): boolean
   /** Applies a new membership configuration. If absent, every replica can reach every other. */
   setPeers?(peers: readonly GroupMember[]): void
 }

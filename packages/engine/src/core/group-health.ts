@@ -9,7 +9,6 @@ import {
   isDegradation,
   isDiskLevel,
   logEvent,
-  releasedCause,
 } from '@ringledger/base'
 import { Role } from '@ringledger/consensus'
 import type { ForeignMessage } from '../shared/foreign-message.ts'
@@ -21,7 +20,7 @@ export const HEALTH_REPORT = 'memberHealth'
 interface HealthReport extends ForeignMessage {
   /** Empty while the sender is healthy. */
   readonly cause: string
-  /** Only if it differs from `cause`; see `releasedCause`. */
+  /** 0.7.0 sends `blocked_dispatch` and `restoring` here, with `slow_dispatch` as the cause. */
   readonly exactCause?: string
   readonly lagMs: number
   /** Only while the disk is full. */
@@ -125,16 +124,14 @@ export class GroupHealth {
     const { selfId: from, own, usesReserve, send } = this.#dependencies
     const last = this.#sent.get(to)
     const diskLevel = usesReserve && own.isDiskFull ? own.diskLevel : undefined
-    const isSame = cause === (last?.exactCause ?? last?.cause ?? '') && lagMs === (last?.lagMs ?? 0)
+    const isSame = cause === (last?.cause ?? '') && lagMs === (last?.lagMs ?? 0)
     if (isSame && diskLevel === last?.diskLevel) return
-    const released = cause && releasedCause(cause)
     const report: HealthReport = {
       type: HEALTH_REPORT,
       from,
       to,
       term: 0,
-      cause: released,
-      ...(released !== cause && { exactCause: cause }),
+      cause,
       lagMs,
       ...(diskLevel && { diskLevel }),
     }

@@ -125,7 +125,6 @@ export interface LedgerCoreHooks
   onGreeting?(id: string, greeting: string | undefined): void
   /** A link to a peer is up. */
   onPeerLinked?(): void
-  needsHistory?(): boolean
   /** The link to a peer has ended. */
   onPeerLost?(id: string): void
   /** A peer claims that its Raft group replaces this one. The owner verifies the proof. */
@@ -236,10 +235,9 @@ export class LedgerCore {
       clock: environment.clock ?? systemClock,
       payloadScale: environment.payloadScale,
       log: hooks.log,
-      // Releases without confirmed reads take any such message for a malformed one.
+      // A peer that connects gets a new report.
       send: (report) =>
-        !this.confirmsReads(report.to) ||
-        this.#hub.send(report.to, report as unknown as PeerMessage),
+        !this.isConnected(report.to) || this.#hub.send(report.to, report as unknown as PeerMessage),
       drop: (id, reason) => this.#hub.drop(id, reason),
       onChange: () => hooks.onHealth?.(),
       onDiskLevel: hooks.onDiskLevel,
@@ -267,9 +265,8 @@ export class LedgerCore {
     return this.#hub.send(to, message as unknown as PeerMessage, pieces)
   }
 
-  /** Whether the peer is there and, as the leader, can confirm reads of this node. */
-  confirmsReads(id: string): boolean {
-    return this.#hub.confirmsReads?.(id) ?? true
+  isConnected(id: string): boolean {
+    return this.#hub.isConnected?.(id) ?? true
   }
 
   /** First half of a turn's end: handles what the I/O thread has reported. */
@@ -380,8 +377,6 @@ export class LedgerCore {
    * '' once the change is committed.
    */
   changeMembers(change: MembershipChange, ended: (refusal: string) => void): void {
-    const isWitness = change.kind === 'add' && change.witness === true
-    const [outdated] = isWitness ? (this.#hub.peersWithoutWitnesses?.() ?? []) : []
     if (!this.replica.leading) {
       ended('this replica is not the leader')
     } else if (change.kind === 'add' && this.#hub.port === 0) {
@@ -391,8 +386,6 @@ export class LedgerCore {
       this.replica.raft.degradationOf(change.id) === 'restoring'
     ) {
       ended(`${change.id} is still restoring its state`)
-    } else if (outdated !== undefined) {
-      ended(`${outdated} runs a release without witnesses: upgrade it first`)
     } else {
       this.#wake()
       this.#changes.set(change, ended)
@@ -585,28 +578,6 @@ export class LedgerCore {
     this.#storage.flush()
   }
 
-  /** A mask of the capabilities that every peer has announced. */
-  get commonCapabilities(): number {
-    return this.#hub.commonCapabilities?.() ?? ~0
-  }
-
-  /** This getter and the next three are released names. A new capability needs none. */
-  get everyMemberReadsUsers(): boolean {
-    return this.#hub.everyPeerReadsUsers?.() ?? true
-  }
-
-  get everyMemberOrdersByKey(): boolean {
-    return this.#hub.everyPeerOrdersByKey?.() ?? true
-  }
-
-  get everyMemberReadsPops(): boolean {
-    return this.#hub.everyPeerReadsPops?.() ?? true
-  }
-
-  get everyMemberKeepsHistory(): boolean {
-    return this.#hub.everyPeerKeepsHistory?.() ?? true
-  }
-
   /** The number of corrupt entries that are not repaired yet. */
   get damagedEntries(): number {
     return this.#repairer.count
@@ -664,7 +635,7 @@ export class LedgerCore {
         selfId: settings.selfId,
         peerIds: () => this.replica.raft.peerIds,
         send: (to, message, pieces) => hub.send(to, message as unknown as PeerMessage, pieces),
-        canAsk: (id) => hub.repairs?.(id) ?? true,
+        canAsk: (id) => this.isConnected(id),
         arena: this.arena,
         storage: this.#storage,
         readEntry: (from, to, target) => this.#read(this.files.readEntriesAsync(from, to, target)),
@@ -727,21 +698,11 @@ export class LedgerCore {
       },
       greeting: () => this.#hooks.greeting?.(),
       onGreeting: (id, greeting) => this.#hooks.onGreeting?.(id, greeting),
-      needsHistory: () => this.#hooks.needsHistory?.() ?? false,
       identity: () => this.replica.raft.identity,
       checkIdentity: (id, identity) => this.#checkIdentity(id, identity),
       onConnected: (id, identity) => {
         this.#happens()
-        const readsLists = this.#hub.readsMembers?.(id) ?? true
-        if (!readsLists && this.#members.firstPosition >= 0) {
-          logEvent(
-            this.#hooks.log,
-            `replication to ${id} is suspended: it runs an older release without membership changes`,
-            'raft.peer_outdated',
-            { peer: id },
-          )
-        }
-        this.replica.onPeerConnected(id, readsLists, identity)
+        this.replica.onPeerConnected(id, identity)
         this.#repairer.onPeerConnected(id)
         this.#groupHealth.onConnected(id)
         this.#hooks.onPeerLinked?.()
@@ -755,16 +716,16 @@ export class LedgerCore {
     }
   }
 
-  #checkIdentity(id: string, theirs: ReplicaIdentity | undefined): string | undefined {
+  #checkIdentity(id: string, theirs: ReplicaIdentity): string | undefined {
     const ours = this.replica.raft.identity
     const conflict = identityConflict(ours, theirs)
     if (conflict === undefined) return undefined
     // Replicas are forced one by one, so neither side halts for being in the minority meanwhile.
-    if (ours.supersedes?.some(({ groupId }) => groupId === theirs?.groupId)) {
-      return `${id} belongs to the superseded Raft group ${theirs?.groupId}`
+    if (ours.supersedes?.some(({ groupId }) => groupId === theirs.groupId)) {
+      return `${id} belongs to the superseded Raft group ${theirs.groupId}`
     }
-    const claim = theirs?.supersedes?.find(({ groupId }) => groupId === ours.groupId)
-    if (claim !== undefined && !theirs?.groupCommitted) return conflict
+    const claim = theirs.supersedes?.find(({ groupId }) => groupId === ours.groupId)
+    if (claim !== undefined && !theirs.groupCommitted) return conflict
     if (claim !== undefined) this.#hooks.onSuperseded?.(claim)
     this.#happens()
     this.replica.onPeerRejected(id, conflict)

@@ -74,7 +74,7 @@ export function checkOptions(caller: string, options: unknown, known: readonly s
   }
 }
 
-/** Only a warning, because earlier versions silently ignored unknown names. */
+/** Only a warning, as docs/engine.md promises. */
 export function warnOfUnknown(caller: string, name: string, known: readonly string[]): void {
   const text = `${caller}: "${name}" is unknown and has no effect; valid names are ${known.join(', ')}`
   process.emitWarning(text, { type: 'RingLedgerWarning', code: 'RINGLEDGER_UNKNOWN_OPTION' })

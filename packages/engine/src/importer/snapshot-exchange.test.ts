@@ -62,7 +62,7 @@ test('a fetch waits longer each time, so that a slow `snapshot` is fetched', asy
   assert.deepEqual(versionsIn(await connect().follower.fetch()), [4])
 })
 
-test('a displaced fetch of 0.1.0+3057885, where they overlap, gets an error and no bytes', () => {
+test('a fetch that a later one has displaced gets an error and no bytes', () => {
   const { leader, responses } = connect()
   const request = { type: 'memberSnapshotAsk', from: 'n1', to: 'n0', term: 0 }
   leader.onMessage({ ...request, id: 1, offset: 0 })

@@ -14,7 +14,7 @@ interface PartRequest extends ForeignMessage {
   readonly type: 'memberSnapshotAsk'
   readonly id: number
   readonly offset: number
-  /** See `SnapshotSink`. Absent if the requester takes at most 1 GiB, as up to 0.5.0. */
+  /** See `SnapshotSink`. Absent if the requester takes at most 1 GiB. */
   readonly minIndex?: number
 }
 
@@ -25,7 +25,7 @@ interface Part extends ForeignMessage {
   readonly totalBytes: number
   /** Why there is no snapshot; empty if there is one. */
   readonly refusal: string
-  /** The snapshot of this fetch is no longer held. 0.1.0+3057885 ignores this field. */
+  /** The snapshot of this fetch is no longer held. */
   readonly isGone?: boolean
 }
 

@@ -3,7 +3,6 @@ import type { Recovered } from '@ringledger/io'
 import type { ForeignMessage } from '../shared/foreign-message.ts'
 import type { OpenSnapshot, SnapshotSink } from './snapshot-exchange.ts'
 
-/** Releases up to 0.5.0 ignore these types. */
 export interface MachineMessage {
   readonly type: `memberMachine${string}`
   readonly [field: string]: unknown

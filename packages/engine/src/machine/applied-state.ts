@@ -15,7 +15,7 @@ import { type AnyStateMachine, requireSynchronous, restoreFrom, streamOf } from 
 
 export interface Checkpoint extends SnapshotPoint {
   readonly sessions: Sessions
-  /** See `state-id.ts`. Absent up to 0.6.0. */
+  /** See `state-id.ts`. Absent in checkpoints that were stored up to 0.6.0. */
   readonly stateId?: string | undefined
 }
 

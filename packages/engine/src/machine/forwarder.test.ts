@@ -253,6 +253,16 @@ test('a proposal that every leader has rejected fails with the reason, and is no
   assert.match(message, /after 6000 ms: the disk is full/)
 })
 
+test('the first proposal has a result while a replica is down', async () => {
+  const world = Object.assign(new World(1), { isCalm: true })
+  const send = world.send.bind(world)
+  world.send = (to, message, bytes) => [to, message.from].includes('n2') || send(to, message, bytes)
+  world.propose('n1')
+  const [call] = world.calls
+  while (!('result' in call || 'error' in call)) await world.step()
+  assert.deepEqual([call.error, call.result], [undefined, 0])
+})
+
 /** Links keep their order, and carry 2 MB/s. An entry takes 1.5 s to commit. */
 async function slowWorld() {
   const world = Object.assign(new World(1, 60_000), { isCalm: true, sentBytes: 0, queuedBytes: 0 })

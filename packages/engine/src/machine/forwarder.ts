@@ -4,7 +4,6 @@
  * - A batch is sent again only when a check has shown that its earlier copies will not be applied.
  * - All copies of a batch have one sequence number.
  * - A failure denies `mayCommit` only if every copy was rejected.
- * - The first session enters the log only when all replicas can apply it.
  */
 import { crc32 } from 'node:zlib'
 import { AppendError } from '../importer/ledger-errors.ts'
@@ -27,7 +26,7 @@ export interface ForwarderDependencies<Result> {
   readonly timeoutMs: number
   /** Without the session header. */
   readonly maxBodyBytes: number
-  readonly ledger: Pick<Ledger, 'append' | 'members'>
+  readonly ledger: Pick<Ledger, 'append'>
   readonly link: Pick<StateLink, 'tell'>
   readonly proposals: Pick<Proposals<Result>, 'remove' | 'reject'>
   readonly state: { readonly index: number; readonly sessions: Sessions }
@@ -69,8 +68,6 @@ export class Forwarder<Result> {
   readonly #appends: ForwardedAppends
   /** By sequence number, in order. */
   readonly #pending = new Map<number, Pending<Result>>()
-  /** The replicas that have shown that they can apply sessions. */
-  readonly #capable = new Set<string>()
   #leaderId: string | undefined
   #lastSequence = 0
   /** The pending batches up to here are in flight. */
@@ -90,7 +87,6 @@ export class Forwarder<Result> {
   constructor(dependencies: ForwarderDependencies<Result>) {
     this.#dependencies = dependencies
     this.#appends = new ForwardedAppends(dependencies.ledger)
-    this.#capable.add(dependencies.selfId)
   }
 
   deliver(batch: Batch<Result>): void {
@@ -124,8 +120,7 @@ export class Forwarder<Result> {
 
   /** Call it every `FORWARDER_TICK_MS`. */
   tick(): void {
-    const { state, progress, nowMs, proposals, timeoutMs, link } = this.#dependencies
-    for (const id of this.#unconfirmed()) link.tell(id, { type: 'memberMachineProbe' })
+    const { state, progress, nowMs, proposals, timeoutMs } = this.#dependencies
     // The batches may be among the entries that a lagging replica has yet to apply.
     const isCurrent = state.index >= this.#seenCommittedIndex
     if (isCurrent) this.#seenCommittedIndex = progress.committedIndex
@@ -134,9 +129,8 @@ export class Forwarder<Result> {
       const isUnwanted =
         sequence > this.#sentSequence && batch.proposals.every(({ signal }) => signal?.aborted)
       if (nowMs() < deadlineMs && !isUnwanted) continue
-      const why = isCurrent
-        ? (this.#obstacle() ?? this.#rejection ?? 'it is not committed')
-        : 'this replica is behind its log'
+      const cause = this.#leaderId === undefined ? 'no leader is known' : this.#rejection
+      const why = isCurrent ? (cause ?? 'it is not committed') : 'this replica is behind its log'
       const text = `the proposal has no result after ${timeoutMs} ms: ${why}`
       this.#forget(sequence)
       proposals.reject(batch, new AppendError('TIMEOUT', text, copies > 0))
@@ -172,13 +166,11 @@ export class Forwarder<Result> {
     const { from, type } = message
     const fields: Record<string, unknown> = { ...message }
     const { sessionId, sequence, checksum, reason, mayCommit, isBehindGap, checkId = 0 } = fields
-    this.#capable.add(from)
     if (type === 'memberMachineProbe') {
       const respond = (): void => link.tell(from, { type: 'memberMachineProbeReply', checkId })
       void this.#appends.settled(from).then(respond)
     } else if (type === 'memberMachineProbeReply' && from === this.#leaderId) {
-      // 0.6.0 responds at once and without the id, so a batch may be repeated needlessly.
-      this.#onSettled(fields.checkId ?? this.#check?.id)
+      this.#onSettled(checkId)
     } else if (type === 'memberMachinePropose' && checksum === crc32(bytes)) {
       const header = headerIfValid(bytes)
       if (header === undefined) return
@@ -199,22 +191,6 @@ export class Forwarder<Result> {
     this.#endCheck()
   }
 
-  /** Why nothing may be sent now. */
-  #obstacle(): string | undefined {
-    if (this.#leaderId === undefined) return 'no leader is known'
-    const [id] = this.#unconfirmed()
-    return id && `${id} has not confirmed that it supports forwardProposals: start or upgrade it`
-  }
-
-  #unconfirmed(): string[] {
-    const { state, ledger } = this.#dependencies
-    if (state.sessions.areUsed) return []
-    const ids = ledger.members().flatMap(({ id, witness }) => (witness ? [] : [id]))
-    // A replica that is joining knows its leader before the others.
-    if (this.#leaderId !== undefined) ids.push(this.#leaderId)
-    return ids.filter((id) => !this.#capable.has(id))
-  }
-
   /** The lowest sequence number that is pending. */
   get #floor(): number {
     return this.#pending.keys().next().value ?? this.#lastSequence + 1
@@ -229,7 +205,7 @@ export class Forwarder<Result> {
   #sendMore(): void {
     if (this.#isInDoubt || this.#sentSequence === this.#lastSequence) return
     const { selfId, nowMs } = this.#dependencies
-    if (nowMs() < this.#resumeMs || this.#obstacle() !== undefined) return
+    if (nowMs() < this.#resumeMs || this.#leaderId === undefined) return
     const linkBytes = this.#leaderId === selfId ? Number.POSITIVE_INFINITY : WINDOW_BYTES
     const windowBytes = this.#backoffMs > 0 ? 0 : linkBytes
     const floor = this.#floor

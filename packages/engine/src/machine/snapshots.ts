@@ -144,7 +144,7 @@ export class Snapshots {
     return await promise
   }
 
-  /** A peer that names no index gets the present state, as from 0.5.0. */
+  /** A peer that names no index gets the present state. */
   async serve(minIndex: number | undefined): Promise<SnapshotSource> {
     const { state, log, directory } = this.#dependencies
     const saved = await this.saveThrough(minIndex ?? state.lastCommand.index)

@@ -73,8 +73,7 @@ export interface StateMachineOptions<Command> extends Omit<LedgerOptions, 'snaps
   readonly valueEncoding?: ValueEncoding<Command>
   /**
    * If true, `propose` works on any replica. It forwards the command to the leader and retries
-   * through failovers, and the command is applied at most once. Every replica must run 0.6.0 or
-   * later. Default false.
+   * through failovers, and the command is applied at most once. Default false.
    */
   readonly forwardProposals?: boolean
   /** With `forwardProposals`: a proposal fails with `TIMEOUT` after this long. Default 10,000. */

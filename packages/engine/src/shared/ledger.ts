@@ -410,7 +410,7 @@ export interface Ledger {
   /**
    * The same barrier on any replica: a follower queries its leader. When it resolves, local reads
    * see everything that was acknowledged anywhere before the call. While there is no leader, it
-   * waits until `signal` fires. Leaders up to 0.1.0+a89bdad do not respond.
+   * waits until `signal` fires.
    * @throws AppendError `ABORTED`, `HALTED`, `CLOSED`
    */
   catchUp(options?: CatchUpOptions): Promise<LogPoint>

@@ -20,18 +20,18 @@ export interface ReplicaView {
   /** The bytes of the leader's log that are not on its disk. */
   readonly behindBytes: number
   readonly witness?: true
-  /** Of a connected witness, which tools cannot ask themselves. Absent for releases before 0.4.0. */
+  /** Of a connected witness, which tools cannot ask themselves. */
   readonly release?: string
   /** It is on a new disk that is not admitted yet. Only on the leader, like the next. */
   readonly recovering?: true
   readonly disk?: WitnessDisk
   /** As it last reported; absent while it is healthy or disconnected. Valid on every replica. */
   readonly degraded?: Degradation
-  /** Likewise, while a broker's disk is full. Absent for releases before 0.4.0. */
+  /** Likewise, while a broker's disk is full. */
   readonly diskLevel?: DiskLevel
   /**
    * It responds, and has stored what was committed a few seconds ago. Only on the leader, for its
-   * peers, like the next. Leaders before 0.4.0 report neither.
+   * peers, like the next.
    */
   readonly replicating?: boolean
   /** Of the last heartbeat, including its wait behind entries; absent while it is disconnected. */
@@ -62,7 +62,7 @@ export interface RaftGroupView {
   /** Whether the newest change is not known to be committed. */
   readonly changing: boolean
   readonly members: readonly ReplicaView[]
-  /** Absent up to 0.3.0, which would add a witness as a data replica. */
+  /** The tools of 0.7.0 add a witness only if the leader reports this. */
   readonly supportsWitnesses?: true
   /** Only between the threads of a broker. */
   readonly standing?: ReplicaStanding
@@ -125,10 +125,6 @@ export function nextStep(
 ): MembershipStep {
   const names = view.members.map(({ id }) => id).join(', ')
   const isMember = view.members.some(({ id }) => id === goal.id)
-  const added = goal.kind === 'replace' ? goal.by : goal
-  if ('witness' in added && !view.supportsWitnesses) {
-    return impossible('the leader runs a release without witnesses: upgrade all replicas first')
-  }
   if (goal.kind === 'add') return stepToAdd(goal, goal.learns === true, view)
   const isDone = !isMember && (goal.kind === 'remove' || !hasMember(view, goal.by))
   if (isFirst && isDone) {

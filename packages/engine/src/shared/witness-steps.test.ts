@@ -12,7 +12,7 @@ function viewOf(roles) {
     behindBytes: 0,
     ...(role.toLowerCase() === 'w' && { witness: true }),
   }))
-  return { leaderId: 'n0', leads: true, changing: false, supportsWitnesses: true, members }
+  return { leaderId: 'n0', leads: true, changing: false, members }
 }
 
 const first = (roles, id, by) => nextStep({ kind: 'replace', id, by }, viewOf(roles), true)
@@ -28,12 +28,6 @@ test('a witness replaces a data replica only if enough of them remain', () => {
   const witness = { ...N3, witness: true }
   assert.deepEqual(first('ddd', 'n2', witness).change, { kind: 'add', ...witness })
   assert.match(first('ddw', 'n1', witness).reason, /2 of 3 voters would be witnesses/)
-})
-
-test('a leader of an older release is not asked to add a witness', () => {
-  const { supportsWitnesses: _, ...view } = viewOf('ddd')
-  const step = nextStep({ kind: 'add', ...N3, witness: true }, view, true)
-  assert.match(step.reason, /upgrade all replicas first/)
 })
 
 test('only running and admitted data replicas are copies', () => {

@@ -24,7 +24,7 @@ export interface FollowerReadsDependencies {
   readonly selfId: string
   /** Empty while no leader is known. */
   leaderId(): string
-  /** Whether the leader supports these requests; older releases do not. */
+  /** Whether the leader is connected. */
   canAsk(leaderId: string): boolean
   send(to: string, message: ForeignMessage): void
   /**

@@ -88,7 +88,7 @@ export class LedgerThread {
       group: {
         selfId: settings.selfId,
         leaderId: () => this.#leaderId,
-        canAsk: (id) => this.#core.confirmsReads(id),
+        canAsk: (id) => this.#core.isConnected(id),
         send: (to, message) => void this.#core.sendForeign(to, message, []),
       },
     })
@@ -303,9 +303,8 @@ export class LedgerThread {
     this.#send({ kind: 'told', message: { ...message, from }, bytes })
   }
 
-  /** Older releases would not understand the message. */
   #sendToPeer(message: ForeignMessage, bytes: Uint8Array): void {
-    if (!this.#core.confirmsReads(message.to)) return
+    if (!this.#core.isConnected(message.to)) return
     const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
     const piece = { buffer, offset: 0, sizeBytes: bytes.length, position: 0, pinned: false }
     this.#core.sendForeign(message.to, message, bytes.length === 0 ? [] : [piece])

@@ -20,7 +20,7 @@ import { ifPresent } from './open-segments.ts'
 
 export const SNAPSHOT_FILE = 'ringledger-snapshot'
 const MAGIC = 'RLS1'
-/** Only with sessions, because 0.5.0 cannot read it. */
+/** The format with sessions. */
 const SESSIONS_MAGIC = 'RLS2'
 const CHECKED_FROM = 8
 const HEADER_BYTES = 32

@@ -10,7 +10,7 @@ import { ifPresent } from './open-segments.ts'
 
 export const MANIFEST = 'manifest.json'
 const FORMAT = 1
-/** Has files with `lengthBytes`, which 0.2.0 would restore too short. */
+/** The format of a backup that has files with `lengthBytes`. */
 const TRIMMED_FORMAT = 2
 
 /** The directories of a backup. */

@@ -9,7 +9,7 @@ import { getInt64, type HardState, type Memberships, setInt64 } from '@ringledge
 import type { Disk } from '../disk/disk.ts'
 import type { StoreLayout } from './config.ts'
 import { readPropertyFile, wholeNumber, writePropertyFile } from './property-file.ts'
-import { OLD_SLOT_PAYLOAD_BYTES, rejectLost, SlotFile, SlotFileState } from './slot-file.ts'
+import { rejectLost, SlotFile, SlotFileState } from './slot-file.ts'
 
 const HARD_STATE_MAGIC = 0x52_4c_48_53
 const TERM_AT = 0
@@ -137,15 +137,9 @@ function encode(state: HardState): Buffer {
   return payload
 }
 
-/**
- * Encodes as JSON. Releases without membership changes would use the replicas in their settings.
- * They must not open such a store, so the record is padded beyond the length that they can read.
- */
+/** Encodes as JSON. A stored record may end with spaces. */
 function encodeLists(lists: Memberships | undefined): Buffer {
-  if (lists === undefined) return Buffer.alloc(0)
-  const text = Buffer.from(JSON.stringify(lists), 'utf8')
-  const spaces = Math.max(0, OLD_SLOT_PAYLOAD_BYTES + 1 - text.length)
-  return Buffer.concat([text, Buffer.alloc(spaces, ' ')])
+  return Buffer.from(lists === undefined ? '' : JSON.stringify(lists), 'utf8')
 }
 
 function decode(payload: Buffer): HardState {

@@ -1,7 +1,7 @@
 /**
  * The file `ringledger-identity`: the store's Raft group, the incarnation of the replica's disk,
- * and where it was last opened. Older releases ignore it. Invariant: a saved identity survives a
- * power loss, a torn write and one corrupt copy.
+ * and where it was last opened. Invariant: a saved identity survives a power loss, a torn
+ * write and one corrupt copy.
  */
 import { assert, isReplicaIdentity, type ReplicaIdentity } from '@ringledger/base'
 import type { Disk } from '../disk/disk.ts'

@@ -18,8 +18,6 @@ const PAYLOAD_BYTES_AT = 16
 const CRC_AT = 20
 const PAYLOAD_AT = 24
 const MAX_SLOT_PAYLOAD_BYTES: number = SLOT_BYTES - PAYLOAD_AT
-/** The limit of a89bdad, to which a longer record is unreadable. */
-export const OLD_SLOT_PAYLOAD_BYTES: number = 512 - PAYLOAD_AT
 
 export const SlotFileState = {
   ABSENT: 'absent',

@@ -298,16 +298,6 @@ test('membership configurations are kept with term and vote, and a bit may flip 
   store.abandon()
 })
 
-test('releases that know no membership configurations treat their record as corrupt', () => {
-  const disk = new FakeDisk(seededRandom(1))
-  const io = new StoreFake(CONFIG, disk)
-  const committed = { firstPosition: 0, term: 1, members: [] }
-  io.client.saveHardState({ term: 1, votedFor: null, lists: { committed, latest: null } }, 1)
-  io.settle()
-  const payloadBytes = disk.content(`${HOME}/ringledger-hardstate`).readUInt32BE(16)
-  assert.ok(payloadBytes > 488, `${payloadBytes} bytes`)
-})
-
 test('a store whose term and vote were deleted does not start', () => {
   const { disk } = killedStore(5)
   disk.remove(`${HOME}/ringledger-hardstate`)

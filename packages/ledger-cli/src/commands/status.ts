@@ -109,7 +109,6 @@ function problemsOf({ id, address, status, error }: ReplicaView): string[] {
       `${id} lacks entries that it had acknowledged, and does not vote until it has caught up`,
     )
   }
-  // Older releases do not send it.
   if (status?.blocked) lines.push(`${id}: ${status.blocked}`)
   return lines
 }

@@ -242,7 +242,7 @@ class Verification {
     ] as const) {
       const file = path.slice(this.#store.directory.length + 1)
       if (!record.exists) {
-        // Older releases do not write these.
+        // Stores of Apache's DLedger and of 0.1.0 lack these.
         if (kind === 'lost' || kind === 'identity') continue
         this.#notes.push(
           `${file} is missing: Apache DLedger wrote this store, or the file was lost`,

@@ -137,15 +137,6 @@ export class LegacyLogAgreement {
   /** If the connection is lost before the response, the request is retried after reconnecting. */
   async #queryPeer(id: string): Promise<void> {
     if (this.#settings.ledger.members.some((one) => one.id === id && one.witness)) return
-    if (!this.#hub.oldLogs(id)) {
-      logEvent(
-        this.#broker.log,
-        `${id} runs a release that cannot compare old commit logs`,
-        'migration.peer_failed',
-        { peer: id },
-      )
-      return
-    }
     try {
       const tables = await this.#exchange.ask(id, CopyRequestKind.TABLES)
       this.#tables.set(id, parseTables(tables, id))

@@ -79,14 +79,11 @@ export class RejectedError extends AdminError {
   }
 }
 
-/** Earlier releases reserve the codes that they do not know for super users. */
+/** With authentication, a broker reserves the codes that it does not know for super users. */
 export function isUnsupported(error: unknown): boolean {
   if (!(error instanceof RejectedError)) return false
   const isUnknown = error.code === ResponseCode.REQUEST_CODE_NOT_SUPPORTED
-  return (
-    isUnknown ||
-    /^request (\d+ is for super users|code \d+ requires a super user)/.test(error.reason)
-  )
+  return isUnknown || /^request code \d+ requires a super user/.test(error.reason)
 }
 
 /** The server is at fault rather than the request, which may therefore succeed later or elsewhere. */

@@ -248,7 +248,7 @@ test('a skip names the retries that stay, and fails if a broker cannot drop them
   assert.match(out, /%RETRY%G keeps 3 retries.* -t '?%RETRY%G'? --dropRetries/)
   const old = await cluster.run(...skip, '--dropRetries')
   assert.deepEqual([old.code, broker.asked(222)[1]?.dropRetries], [1, 'true'])
-  assert.match(old.out, /dropped no retries: that needs RingLedger 0.6.0/)
+  assert.match(old.out, /dropped no retries: that needs RingLedger/)
   ext = { dropped: '53' }
   assert.equal((await cluster.json(...skip, '--dropRetries')).dropped, 53)
 })

@@ -153,7 +153,7 @@ test('a clone says how many messages stay behind', async (t) => {
   }
 })
 
-test('deleteGroupOffset changes nothing without --yes, or while a broker group is too old', async (t) => {
+test('deleteGroupOffset changes nothing without --yes, or while a broker group runs Apache RocketMQ', async (t) => {
   const { cluster, broker } = await started(t)
   const ext = { hadOffsets: 'true', skipped: '3' }
   broker.handlers.set(Code.DELETE_CONSUMER_OFFSETS, () => ({ code: 0, ext }))
@@ -163,7 +163,7 @@ test('deleteGroupOffset changes nothing without --yes, or while a broker group i
     /confirm with --yes.*would skip.*3 for billing/s,
   )
   await cluster.addBroker('older', 0, ['orders'])
-  assert.match((await cluster.run(...command, '--yes')).err, /0\.5\.0 or later, so nothing was/)
+  assert.match((await cluster.run(...command, '--yes')).err, /RingLedger, so nothing was/)
   const asked = broker.asked(Code.DELETE_CONSUMER_OFFSETS)
   assert.deepEqual(
     asked.map(({ dryRun }) => dryRun),

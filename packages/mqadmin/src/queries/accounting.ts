@@ -1,7 +1,6 @@
 /**
  * Queries and words the message accounting: stranded, expired and skipped messages. Invariant: a
- * number that may be too high is printed with "up to". Apache's brokers and releases before 0.4.0
- * report none of it.
+ * number that may be too high is printed with "up to". Apache's brokers report none of it.
  */
 
 import { pushAll, shellWord } from '@ringledger/base'
@@ -31,7 +30,7 @@ import { type Metrics, summariesAt } from './summaries.ts'
 /** The consumer groups that a text names. */
 const MAX_NAMED = 20
 
-/** Undefined if the broker does not support the request. Earlier releases ignore `wanted`. */
+/** Undefined if the broker does not support the request. */
 export async function accountsAt(
   admin: Admin,
   { broker, address }: { readonly broker: string; readonly address: string },

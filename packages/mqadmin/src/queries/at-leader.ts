@@ -26,7 +26,7 @@ export class Leaders {
         return await this.#admin.invokeBroker(await this.#addressOf(brokerName), request)
       } catch (error) {
         if (isUnsupported(error)) {
-          throw new UnsupportedError(`${brokerName} does not run RingLedger 0.2.0 or later`)
+          throw new UnsupportedError(`${brokerName} does not run RingLedger`)
         }
         if (!(error instanceof AdminError && isTemporary(error))) throw error
         // A follower's rejection has the code of a missing permission.
@@ -52,5 +52,5 @@ export class Leaders {
 /** No leader of the broker group responded in time. */
 export class NoLeaderError extends AdminError {}
 
-/** The broker is Apache's, or an earlier release. */
+/** The broker is Apache's. */
 export class UnsupportedError extends AdminError {}

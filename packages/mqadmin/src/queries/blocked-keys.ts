@@ -55,7 +55,7 @@ export async function blockedKeyCounts(
   const counts = new Map<string, number>()
   const add = async (leader: string): Promise<void> => {
     try {
-      const { groupCounts = [] } = readReport((await admin.invokeBroker(leader, request)).body)
+      const { groupCounts } = readReport((await admin.invokeBroker(leader, request)).body)
       for (const [group, count] of groupCounts)
         counts.set(group, (counts.get(group) ?? 0) + Number(count))
     } catch (error) {
@@ -68,7 +68,7 @@ export async function blockedKeyCounts(
 
 function readReport(body: Buffer): BlockedKeys {
   const report = asJsonObject(parseJsonBody(body), 'the blocked keys')
-  const { keys, fullWindows, groupCounts = [] } = report
+  const { keys, fullWindows, groupCounts } = report
   const hasCounts = Array.isArray(groupCounts) && groupCounts.every(Array.isArray)
   if (Array.isArray(keys) && Array.isArray(fullWindows) && hasCounts)
     return report as unknown as BlockedKeys

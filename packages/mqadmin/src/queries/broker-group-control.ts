@@ -36,7 +36,7 @@ export class BrokerGroupControl implements MembershipControl {
     return this.#addresses
   }
 
-  /** @throws RejectedError when a replica runs an older release, or rejects the user */
+  /** @throws RejectedError when a broker is Apache's, or rejects the user */
   async view(): Promise<KnownBrokerGroup | undefined> {
     for (const address of this.#addresses) {
       const { view, leaderAddress } = await this.#viewAt(address)
@@ -98,6 +98,6 @@ function withRelease(error: RejectedError): RejectedError {
   const { code, message, reason } = error
   if (code !== ResponseCode.REQUEST_CODE_NOT_SUPPORTED) return error
   const hint =
-    'this broker does not support membership changes: upgrade every replica of the broker group first'
+    'this broker does not support membership changes: they need RingLedger with enableDLegerCommitLog=true'
   return new RejectedError(code, message, reason, hint)
 }

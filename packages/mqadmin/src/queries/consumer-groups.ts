@@ -146,7 +146,7 @@ function readProgress(
   const brokerOffset = Number(value.brokerOffset ?? 0)
   const consumerOffset = Math.max(0, Number(value.consumerOffset ?? 0))
   const pullOffset = Math.max(consumerOffset, Number(value.pullOffset ?? 0))
-  // Apache's brokers and older releases report only offsets.
+  // Apache's brokers report only offsets.
   const lag = asJsonObject(value.lag ?? {}, 'the lag')
   const undelivered = isRetryTopic(queue.topic) ? Math.max(0, brokerOffset - pullOffset) : 0
   return {

@@ -29,7 +29,7 @@ export async function pendingAt(admin: Admin, leader: string, topic = ''): Promi
   return parseJsonBody((await admin.invokeBroker(leader, request)).body) as PendingReport
 }
 
-/** Undefined if all brokers are Apache's or of an earlier release, which count nothing. */
+/** Undefined if all brokers are Apache's, which count nothing. */
 export async function pendingOf(
   admin: Admin,
   brokers: readonly Broker[],

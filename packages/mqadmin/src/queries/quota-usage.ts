@@ -24,7 +24,7 @@ export interface Reports<Body> {
   readonly reports: readonly (Replica & { readonly body: Body })[]
   /** Addresses. */
   readonly unreachable: readonly string[]
-  /** Those of Apache RocketMQ or an earlier release. */
+  /** Those of Apache RocketMQ. */
   readonly unsupported: readonly string[]
 }
 

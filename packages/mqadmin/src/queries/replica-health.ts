@@ -13,6 +13,7 @@ export function degradationsIn(
   const causes = new Map(
     runtimes.flatMap((runtime) => Object.entries(runtime?.optional('raftDegraded') ?? {})),
   )
+  // 0.7.0 lists these with `slow_dispatch` as their cause.
   for (const id of runtimes.flatMap((runtime) => runtime?.optional('raftDispatchBlocked') ?? []))
     causes.set(id, 'blocked_dispatch')
   return causes
@@ -33,7 +34,7 @@ export async function progressAt(
     : undefined
 }
 
-/** Leaders up to 0.3.0 report only whether a peer is connected. */
+/** A leader reports `replicating` only for its peers. */
 export function isReplicating({ connected, replicating }: ReplicaView): boolean {
   return connected && replicating !== false
 }

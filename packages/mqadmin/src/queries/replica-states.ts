@@ -143,10 +143,7 @@ async function queryReplica(
   }
 }
 
-/** Older releases do not report their id, but follower `nK` has the broker id K + 1. */
-function selfIdOf({ id, selfId }: ReplicaLocation, runtime?: BrokerStatus): string | undefined {
-  const reportedId = runtime?.optional('dLegerSelfId')
-  if (reportedId) return reportedId
-  if (!runtime?.has('raftRole')) return selfId
-  return id === 0 ? runtime.or('raftLeaderId', selfId) : `n${id - 1}`
+/** Apache's brokers and those in plain mode report no id. */
+function selfIdOf({ selfId }: ReplicaLocation, runtime?: BrokerStatus): string | undefined {
+  return runtime?.optional('dLegerSelfId') || selfId
 }

@@ -37,7 +37,7 @@ export interface Summaries {
   readonly metrics: ReadonlyMap<string, Metrics>
   /** Broker groups that are down or have no leader. */
   readonly unreachable: readonly string[]
-  /** Broker groups that run Apache RocketMQ or an earlier release. */
+  /** Broker groups that run Apache RocketMQ. */
   readonly unsupported: readonly string[]
   /** False while a broker group is still counting messages in flight or in retry. */
   readonly isLagComplete: boolean

@@ -17,7 +17,7 @@ export function clusterThroughput(histories: readonly ReplicaHistory[]): Through
   const counted = new Set<string>()
   for (const { broker, samples } of histories) {
     const own = new Map(samples.map((one) => [Math.floor(one[0] / STEP_MS) * STEP_MS, one]))
-    for (const [atMs, [, put, got, p99Ms, wasLeader = put > 0]] of own) {
+    for (const [atMs, [, put, got, p99Ms, wasLeader]] of own) {
       const [, puts = 0, gots = 0, highestMs = 0] = steps.get(atMs) ?? []
       steps.set(atMs, [atMs, puts + put, gots + got, Math.max(highestMs, p99Ms)])
       if (wasLeader) counted.add(`${atMs} ${broker}`)

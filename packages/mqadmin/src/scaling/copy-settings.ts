@@ -98,9 +98,9 @@ export async function copyQuotas(
   to: string,
 ): Promise<{ copied: string[]; isComplete: boolean }> {
   const [wanted, present] = [await userQuotasAt(admin, from), await userQuotasAt(admin, to)]
-  const result = { copied: [] as string[], isComplete: !!wanted && !!present }
-  for (const [username, own] of (present && wanted) ?? []) {
-    const attributes = additions(own, present?.get(username))
+  const result = { copied: [] as string[], isComplete: true }
+  for (const [username, own] of wanted) {
+    const attributes = additions(own, present.get(username))
     if (attributes === '') continue
     const { code } = await admin.invokeBroker(to, {
       code: RequestCode.UPDATE_USER_QUOTA,

@@ -37,7 +37,7 @@ export async function topicsOf(admin: Admin, brokers: readonly Broker[]): Promis
   return { tables, order, ordered: ordered.difference(fixed), static: fixed }
 }
 
-/** Undefined for Apache's brokers and releases before 0.3.0, which cannot pause sends either. */
+/** Undefined for Apache's brokers, which cannot pause sends either. */
 export async function keyedTopicsAt(
   admin: Admin,
   address: string,

@@ -93,7 +93,7 @@ export async function switchInOrder(
 }
 
 export function unpausedText(names: readonly string[]): string {
-  return `${names.join(', ')} cannot pause sends, which needs RingLedger 0.3.0 on every replica: the order holds only if the producers of the ordered topics are stopped`
+  return `${names.join(', ')} cannot pause sends, which needs RingLedger's brokers: the order holds only if the producers of the ordered topics are stopped`
 }
 
 /** @throws AdminError */

@@ -11,7 +11,6 @@ import {
   LIGHT_TOPIC_PREFIX,
   parseJsonBody,
   RequestCode,
-  ResponseCode,
   retryTopicOf,
 } from '@ringledger/protocol'
 import type { Admin } from '../client/admin.ts'
@@ -54,10 +53,7 @@ export interface Remaining {
   readonly transactions: number
   /** Messages that consumers popped and have not acknowledged. */
   readonly pops: number
-  /**
-   * Kinds of work that the broker does not report, as Apache's brokers and older releases do not.
-   * The counts above lack them.
-   */
+  /** Kinds of work that Apache's brokers do not report. The counts above lack them. */
   readonly unreported: readonly string[]
 }
 
@@ -148,8 +144,7 @@ async function backlogAt(
       counts: (topic: string) => selects?.(topic, group) ?? true,
     }
     const accounts = await accountsIn(admin, place)
-    if (accounts === undefined)
-      return [group, await lagOfOffsets(admin, place, topics, configs.get(group))] as const
+    if (accounts === undefined) return [group, await lagOfOffsets(admin, place, topics)] as const
     const counted = accounts.filter(({ isSubscribed }) => isSubscribed || selects === undefined)
     pushAll(
       obstacles,
@@ -223,12 +218,11 @@ function obstaclesOf(account: Account, address: string, group: string): string[]
   return [`no consumer of ${group} subscribes to ${topic} (to give up its messages: ${skip})`]
 }
 
-/** For Apache's brokers and releases before 0.4.0. `topics` include the broker's retry topics. */
+/** For Apache's brokers. `topics` include the broker's retry topics. */
 async function lagOfOffsets(
   admin: Admin,
   { broker, others, group, counts }: GroupOnBroker,
   topics: readonly string[],
-  config: Readonly<Record<string, unknown>> | undefined,
 ): Promise<number> {
   const { queues } = await consumerGroupProgress(admin, [broker], group)
   // A consumer group has no offset yet in a new retry topic, or on a new broker group.
@@ -241,11 +235,8 @@ async function lagOfOffsets(
     if (!counts(topic) || queues.some((queue) => queue.topic === topic)) continue
     pushAll(queues, (await consumerGroupProgress(admin, [broker], group, topic)).queues)
   }
-  const parent = asJsonObject(config?.attributes ?? {}, 'attributes')['lite.bind.topic']
-  const isBound = typeof parent === 'string' && counts(parent)
-  const unread = isBound ? await unreadLiteMessages(admin, leaderOf(broker), group) : 0
   const counted = queues.filter(({ topic }) => counts(topic))
-  return unread + totalDiff({ consumeTps: 0, queues: counted })
+  return totalDiff({ consumeTps: 0, queues: counted })
 }
 
 /** A consumer group that only other broker groups have may still have messages on this one. */
@@ -269,17 +260,6 @@ async function withForeignGroups(
 
 function liteParentOf(topic: string): string | undefined {
   return topic.startsWith(`${LIGHT_TOPIC_PREFIX}$`) ? topic.split('$')[1] : undefined
-}
-
-/** Those of lite topics without a consumer offset, which the lag of older releases lacks. */
-async function unreadLiteMessages(admin: Admin, address: string, group: string): Promise<number> {
-  const { body } = await admin.invokeBroker(address, {
-    code: RequestCode.GET_LITE_GROUP_INFO,
-    ext: { group, withUnread: true },
-    accept: [ResponseCode.REQUEST_CODE_NOT_SUPPORTED],
-  })
-  if (body.length === 0) return 0
-  return Number(asJsonObject(parseJsonBody(body), 'the lite topics').unreadCount ?? 0)
 }
 
 export function isDone(remaining: Remaining): boolean {

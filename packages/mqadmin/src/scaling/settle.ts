@@ -11,8 +11,7 @@ const NODE_TIMEOUT_MS = 2_000
 /**
  * Consumers of these broker groups keep their queues until all clients have refreshed their routes,
  * and then rebalance. Until then, sends are forwarded to `helper`, the leader of another broker
- * group, if given. Returns false if a leader does not support the request, as with older releases
- * and Apache's brokers.
+ * group, if given. Returns false if a leader is one of Apache's, which lack the request.
  */
 export async function settleRoutes(
   admin: Admin,

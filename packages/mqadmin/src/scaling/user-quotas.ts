@@ -9,22 +9,19 @@ export type Attributes = Readonly<Record<string, string>>
 /** The name under which the default for all users is listed. */
 export const ALL_USERS = ''
 
-/** By user. Undefined for an earlier release, which has quotas of users but does not list them. */
+/** By user. Apache's brokers have none. */
 export async function userQuotasAt(
   admin: Admin,
   address: string,
-): Promise<Map<string, Attributes> | undefined> {
+): Promise<Map<string, Attributes>> {
   const { code, body } = await admin.invokeBroker(address, {
     code: RequestCode.GET_QUOTAS,
     ext: { heaviest: 0 },
     accept: [ResponseCode.REQUEST_CODE_NOT_SUPPORTED],
   })
   if (code !== ResponseCode.SUCCESS) return new Map()
-  const { rows, userDefault, userQuotas } = parseJsonBody(body) as QuotaReport
-  if (userQuotas !== undefined)
-    return new Map(Object.entries(userQuotas)).set(ALL_USERS, userDefault)
-  const hasAny = Object.keys(userDefault).length > 0 || rows.some(({ kind }) => kind === 'user')
-  return hasAny ? undefined : new Map()
+  const { userDefault, userQuotas } = parseJsonBody(body) as QuotaReport
+  return new Map(Object.entries(userQuotas)).set(ALL_USERS, userDefault)
 }
 
 /** `+name=value,…` for those that `present` lacks; empty if there is none. */

@@ -111,7 +111,7 @@ async function prepare(
   const newIds = replicas
     .filter(({ id, witness }) => !witness && !leader.members.some((one) => one.id === id))
     .map(({ id }) => id)
-  // Empty replicas of an older release may yet elect a leader of their own.
+  // The new replicas know nothing of the broker group yet.
   const members = reports.filter(({ site }) => !newIds.includes(site?.selfId ?? ''))
   return { name, control: controlOf(admin, members), site: { name: siteName, replicas }, newIds }
 }

@@ -120,12 +120,11 @@ async function prepare(
       `if the primary site is lost, run: mqadmin site promote --to ${shellWord(to)}`,
     )
   }
-  // This includes releases before 0.4.0, which cannot demote a voter.
   const unnamed = reports.find((one) => one.site === undefined)
   if (unnamed !== undefined) {
     throw new AdminError(
       `the replica of ${name} at ${unnamed.address} has no siteName`,
-      'upgrade all replicas to 0.4.0 or newer, set siteName, and do a rolling restart',
+      'set siteName on all replicas, and do a rolling restart',
     )
   }
   if (site.missingIds.length > 0 && force !== true) {

@@ -147,7 +147,7 @@ export class GroupPort {
 
   /**
    * A removed replica splices until it learns of its removal, and nobody would drain those
-   * connections. Followers of 0.2.0 and a live migration name no id.
+   * connections. A live migration names no id.
    */
   #admits(followerId: string): boolean {
     this.#onSpliced()
@@ -264,7 +264,7 @@ export class GroupPort {
     }
     if (verdictOf(situation, 'spliced') !== 'drain') return
     const limitMs = this.#forwardLimitMs
-    // The leader of a removed replica is alive. Unless it runs 0.5.0, it drains them.
+    // The leader of a removed replica is alive, and drains them.
     const isAlive = (): boolean =>
       situation.state === 'removed' || performance.now() - this.#announcedMs < limitMs
     leaveFormerLeader(this.#forwardedConnections, limitMs, isAlive)

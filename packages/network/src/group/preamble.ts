@@ -5,7 +5,7 @@
  *
  *   'RLF1' | u8 length | "address port followerId" | HMAC-SHA-256 of all that
  *
- * Followers of 0.2.0 send no id, and leaders of 0.2.0 ignore it.
+ * A live migration sends no id.
  */
 import { createHmac, timingSafeEqual } from 'node:crypto'
 import { isIP } from 'node:net'

@@ -5,7 +5,7 @@
  *   hello    'RLR1' | u8 length | "purpose relayId [address port [groupId]]"
  *   status   "leader|follower term trusted|untrusted [brokerName followerId [groupId]]\n"
  *
- * 0.6.0 ends a status after its third word, and rejects a hello with a group id.
+ * A replica that is still starting ends a status after its third word.
  */
 import { isIP } from 'node:net'
 import type { ClientAddress } from './preamble.ts'

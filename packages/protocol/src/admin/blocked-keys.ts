@@ -61,8 +61,8 @@ export interface BlockedKeys {
   readonly nowMs: number
   /** Includes those that `keys` omits. */
   readonly blockedCount: number
-  /** The same for each consumer group that has any. 0.4.0 omits it. */
-  readonly groupCounts?: readonly (readonly [group: string, count: number])[]
+  /** The same for each consumer group that has any. */
+  readonly groupCounts: readonly (readonly [group: string, count: number])[]
   /** The oldest first. */
   readonly keys: readonly BlockedKey[]
   readonly fullWindows: readonly FullWindow[]

@@ -30,8 +30,8 @@ export interface QuotaReport {
   readonly rows: readonly QuotaUsage[]
   /** The attributes of the default quota for users. */
   readonly userDefault: Readonly<Record<string, string>>
-  /** The attributes of each user that has any. Earlier releases do not report them. */
-  readonly userQuotas?: Readonly<Record<string, Readonly<Record<string, string>>>>
+  /** The attributes of each user that has any. */
+  readonly userQuotas: Readonly<Record<string, Readonly<Record<string, string>>>>
 }
 
 /** A replica's last hour, oldest first. The latency is the p99 of sends in the minute before. */
@@ -40,6 +40,6 @@ export type ThroughputSample = readonly [
   inPerSecond: number,
   outPerSecond: number,
   sendP99Ms: number,
-  /** Only a leader counts sends. Earlier releases omit it. */
+  /** Only a leader counts sends. */
   wasLeader?: boolean,
 ]

@@ -3,8 +3,8 @@
 export interface RelayedReplica {
   readonly address: string
   /**
-   * `unsupported`: it closes the relay's connections, as before 0.6.0, and in 0.6.0 without
-   * `groupAddress`. `foreign`: it belongs to another broker group.
+   * `unsupported`: it closes the relay's connections, as Apache's brokers do.
+   * `foreign`: it belongs to another broker group.
    */
   readonly state: 'leader' | 'follower' | 'unreachable' | 'unsupported' | 'foreign'
 }
@@ -12,7 +12,7 @@ export interface RelayedReplica {
 export interface RelayStatus {
   readonly release: string
   readonly brokerName: string
-  /** The id to which the relay is bound. Empty while it knows none, and absent in 0.6.0. */
+  /** The id to which the relay is bound. Empty while it knows none. */
   readonly groupId?: string
   /** Its address; empty if the relay knows none. */
   readonly leader: string
@@ -20,6 +20,6 @@ export interface RelayStatus {
   /** The leader has the relay in `proxyProtocolFrom`, and so sees the clients' addresses. */
   readonly isTrusted: boolean
   readonly connections: number
-  /** Why it gets no list of the replicas; empty while a name server responds. Absent in 0.6.0. */
+  /** Why it gets no list of the replicas; empty while a name server responds. */
   readonly nameServerProblem?: string
 }

@@ -51,7 +51,7 @@ export interface ReaderProgress {
   count: number
   /** The client id is empty until its first call to this leader. */
   slowest: { readonly clientId: string; readonly lag: number }
-  /** The queue that has been blocked longest. 0.6.0 omits it. */
+  /** The queue that has been blocked longest. */
   blocked?: BlockedReader | undefined
 }
 

@@ -5,7 +5,7 @@ export const SUPERSEDED_NAMESPACE = 'RINGLEDGER_SUPERSEDED'
 
 export interface ReplicaOrigin {
   readonly selfId?: string
-  /** Empty until its Raft group has a committed id, and for releases before 0.4.0. */
+  /** Empty until its Raft group has a committed id. */
   readonly groupId: string
   readonly siteName?: string
   /** It belongs to a standby site, and is in no topic route. */

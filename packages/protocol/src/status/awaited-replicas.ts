@@ -19,9 +19,7 @@ export function awaitingReplicas(ids: readonly string[]): Rejection & { readonly
 }
 
 /** Undefined for any other response. */
-export function awaitedReplicasIn({ code, remark, ext }: Rejection): readonly string[] | undefined {
-  if (code !== ResponseCode.SERVICE_NOT_AVAILABLE) return undefined
-  if (ext.awaitedReplicas !== undefined) return CODECS.replicaIds.decode(ext.awaitedReplicas)
-  // Releases up to 0.4.0 send only the remark.
-  return remark?.startsWith(REMARK) ? remark.slice(REMARK.length).split(', ') : undefined
+export function awaitedReplicasIn({ code, ext }: Rejection): readonly string[] | undefined {
+  const ids = code === ResponseCode.SERVICE_NOT_AVAILABLE ? ext.awaitedReplicas : undefined
+  return ids === undefined ? undefined : CODECS.replicaIds.decode(ids)
 }

@@ -45,11 +45,10 @@ test('an absent field has only the value that the reader names', () => {
   assert.equal(JSON.stringify(status), '{"future":"1"}')
 })
 
-test('a replica names those that it waits for, also in the format of 0.4.0', () => {
+test('a replica names those that it waits for', () => {
   const response = awaitingReplicas(['n1', 'n2'])
   assert.deepEqual(awaitedReplicasIn({ ...response, remark: 'reworded' }), ['n1', 'n2'])
   const remark = 'this replica has not started yet: its new group waits for n1, n2'
   assert.equal(response.remark, remark)
-  assert.deepEqual(awaitedReplicasIn({ code: 14, remark, ext: {} }), ['n1', 'n2'])
   assert.equal(awaitedReplicasIn({ code: 14, remark: 'stopping', ext: {} }), undefined)
 })

@@ -88,7 +88,7 @@ export class BrokerStatus {
     return this.has(name) ? this.require(name) : undefined
   }
 
-  /** `ifNotOffered` is the result for Apache's brokers and older releases that lack the field. */
+  /** `ifNotOffered` is the result for Apache's brokers, and for a release that lacks the field. */
   or<Name extends RegularField, const Other>(
     name: Name,
     ifNotOffered: Other,

@@ -49,7 +49,7 @@ test('another name or id is foreign, but a replica that reports none is not', ()
   )
 })
 
-test('followers are not foreign during the first election, or beside a leader of 0.6.0', () => {
+test('followers are not foreign during the first election, or beside a leader without an id', () => {
   const binding = bindingOf(['ns'])
   assert.equal(see(binding, { ns: ['x', 'y'] }, { x: '-', y: 'old' }), '')
   assert.equal(binding.isForeign(statusOf(false, 'old')), false)

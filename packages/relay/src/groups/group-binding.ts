@@ -41,7 +41,7 @@ export class GroupBinding implements GroupJudge {
     return this.#binding.groupId
   }
 
-  /** A replica that reports no id gets the benefit of the doubt, as all did in 0.6.0. */
+  /** A replica that is still starting reports no identity, and is not foreign. */
   isForeign({ identity }: ReplicaStatus): boolean {
     if (identity === undefined) return false
     if (identity.brokerName !== this.#options.brokerName) return true

@@ -14,7 +14,7 @@ const PING_MS = 1_000
 /** Pings without a response, after which a replica's host is taken for vanished. */
 const MAX_SILENT_PINGS = 3
 const RECONNECT_MS = 100
-/** A replica of an older release logs every hello as a bad frame. */
+/** Apache's broker logs every hello as a bad frame. */
 const UNSUPPORTED_RECONNECT_MS = 2_000
 const MAX_LINE_BYTES = 1_024
 const NO_FAILURES = { silentPings: 0, rejections: 0 } as const
@@ -93,7 +93,7 @@ export class LeaderWatch {
     })
   }
 
-  /** Undefined for an address that is unknown, unreachable, or of 0.6.0. */
+  /** Undefined for an address that is unknown or unreachable, or whose replica is still starting. */
   followerIdOf(address: string): number | undefined {
     return this.#replicas.get(address)?.status?.identity?.followerId
   }

@@ -134,7 +134,7 @@ export class RelayedGroup {
     const { replicas } = this.#watch
     const states = replicas.map(({ address, state }) => `${address}: ${state}`).join(', ')
     const hint = replicas.some(({ state }) => state === 'unsupported')
-      ? '; a relay needs replicas of 0.7.0 or later, or of 0.6.0 with groupAddress'
+      ? '; a relay needs replicas of RingLedger 0.7.0 or later'
       : ''
     const unlisted = replicas.length === 0 ? 'no name server lists it' : ''
     const causes = [states + hint, this.#foreignHint, this.#options.nameServers.problem || unlisted]

@@ -9,7 +9,7 @@ import { type DataVersion, readDataVersion } from './configs.ts'
 import { isQuotaRemoval, readUserQuota, type UserQuotaRow } from './quotas.ts'
 
 export type AccessRecord =
-  /** Created or changed, all at once. Releases before 0.4.0 ignore `quotas`. */
+  /** Created or changed, all at once. */
   | { kind: 'users'; users: readonly UserRow[]; quotas?: readonly UserQuotaRow[] }
   | { kind: 'deleteUser'; username: string }
   /** The complete ACL of each of these users, replacing the previous one. */

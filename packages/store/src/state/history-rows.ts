@@ -18,7 +18,7 @@ export interface HistoryClass {
   readonly cursor: number
   readonly nextPack: number
   readonly writers: readonly PackWriter[]
-  /** The packs [first, end) whose loss an operator has accepted. 0.3.0 ignores it. */
+  /** The packs [first, end) whose loss an operator has accepted. */
   readonly lost?: Pairs
 }
 
@@ -86,7 +86,7 @@ export interface HistoryContent extends HistoryRoot {
 type Pairs = readonly (readonly [number, number])[]
 
 export type HistoryRecord =
-  /** Changes nothing. Releases without history halt at it. */
+  /** Changes nothing. Only logs that were stored up to 0.7.0 have it. */
   | { kind: 'tier' }
   /** `pack`: the class's next pack is uploaded, and has its messages up to `cursor`. */
   | { kind: 'tierClass'; classId: number; cursor: number; pack?: PackWriter; lost?: Pairs[number] }

@@ -42,9 +42,9 @@ export type StateRecord =
   | { kind: 'deleteTopic'; topic: string; wasUnused?: true }
   | { kind: 'group'; config: ConsumerGroupConfig }
   | { kind: 'deleteGroup'; group: string; cleanOffset: boolean }
-  /** It is stored as an `offsets` record without entries, at which 0.4.0 does not halt. */
+  /** It is stored as an `offsets` record without entries. */
   | { kind: 'deleteOffsets'; group: string; topics: string[] }
-  /** Its own position bounds a span. It is stored likewise, and releases up to 0.5.0 ignore it. */
+  /** Its own position bounds a span. It is stored likewise. */
   | ({ kind: 'lane' } & LaneChange)
   /** Committed offsets; at most MAX_OFFSETS_PER_RECORD entries. Or none, and a `roster`. */
   | {
@@ -66,9 +66,7 @@ export type StateRecord =
 
   /** The migrated tables lie between `begin` and `end`. `begin` clears the tables. */
   | { kind: 'takeOver'; step: 'begin' | 'end' }
-  /** 0.1.0+f644394 halts at these, so none is written until every replica supports them. */
   | AccessRecord
-  /** The same holds for 0.2.0 and these. */
   | HistoryRecord
 
 export const MAX_OFFSETS_PER_RECORD = 4096

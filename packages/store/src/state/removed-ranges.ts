@@ -1,8 +1,8 @@
 /**
  * The queue offsets that an administrator has removed from a topic, by a purge or by resending or
  * discarding dead letters. They are kept in hidden attributes of the topic, so they are replicated,
- * snapshotted and deleted with it, and older replicas carry them along. Invariant: the ranges of a
- * queue are ascending, not empty, and do not touch.
+ * snapshotted and deleted with it. Invariant: the ranges of a queue are ascending, not empty, and
+ * do not touch.
  */
 import { firstNotBefore } from '@ringledger/base'
 import type { TopicConfig } from './configs.ts'

@@ -1,7 +1,7 @@
 /**
  * The stored form of the roster: the remoting consumers that a leader knows
- * (docs/design/group-address.md#the-roster). It travels in an `offsets` record without entries,
- * which older releases apply as such. Invariant: it changes no table.
+ * (docs/design/group-address.md#the-roster). It travels in an `offsets` record without entries.
+ * Invariant: it changes no table.
  */
 import { isCount, isObject } from './configs.ts'
 

@@ -32,12 +32,12 @@ export interface SnapshotRows {
   readonly delay: DelayRow[]
   /** The next offset of each consume queue. */
   readonly queues: QueueRow[]
-  /** `users` and `acls` are present only if there are users; older releases do not support them. */
+  /** `users` and `acls` are present only if there are users. */
   readonly users: UserRow[]
   readonly acls: AclRow[]
   /** As of the snapshot's position. Present only once a topic has had a history. */
   readonly history: HistoryRow[]
-  /** Releases before 0.4.0 ignore these two. */
+  /** Snapshots that were stored before 0.4.0 lack these two. */
   readonly deletions: DeletionRow[]
   readonly quotas: UserQuotaRow[]
 }

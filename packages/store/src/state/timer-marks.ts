@@ -1,7 +1,7 @@
 /**
  * Marks of timer messages. They are stored in the prepared transaction offset, which is 0 in other
- * non-transactional messages, cannot be set by clients, and is ignored by consumers and older
- * releases. A mark flags the message as pending in the timer topic, identifies the timer message
+ * non-transactional messages, cannot be set by clients, and is ignored by consumers.
+ * A mark flags the message as pending in the timer topic, identifies the timer message
  * that it completes, or both. So one log entry holds a delivered message and the timer's progress.
  * Marks of delay levels (`delay-levels.ts`) are larger than all of these.
  */

@@ -1,7 +1,6 @@
 /**
  * Creates the configured initial users, unless they exist, when this replica first becomes leader
- * after startup; RocketMQ does so at every start. Retries until every replica supports user
- * records.
+ * after startup; RocketMQ does so at every start.
  */
 import type { BrokerService } from '../common/context/broker-service.ts'
 import type { Needs } from '../common/context/context.ts'

@@ -19,7 +19,7 @@ import type { Handler, Needs } from '../common/context/context.ts'
 import { type BrokerRequest, SUCCESS } from '../common/context/request.ts'
 import { accessSettingsOf, rejected } from './user-requests.ts'
 
-/** Of one policy. Replicas of 0.4.0 cannot load more. */
+/** Of one policy. */
 const MAX_ENTRIES = 4_096
 
 function parsed<Result>(parse: () => Result): Result {

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Capability } from '@ringledger/network'
 import { type RemotingCommand, signed } from '@ringledger/protocol'
 import { defaultTopicConfig } from '@ringledger/store/state'
 import type { AccessSettings } from '../../../../settings/src/access-keys.ts'
@@ -213,20 +212,6 @@ test('state records with secrets cannot be read as messages', (t) => {
     records += 1
   }
   assert.ok(records > 2)
-})
-
-test('no user is written before every member can read it, and the settings count until then', (t) => {
-  const broker = new TestBroker({ access: ACCESS })
-  t.after(() => broker.close())
-  broker.commonCapabilities &= ~Capability.users
-  broker.lead()
-  assert.equal(ask(broker, 'root', 28).code, 0)
-  assert.match(createUser(broker, 'anna').remark ?? '', /every replica of the broker group/)
-  assert.equal(broker.store.state.access.users.size, 0)
-  broker.commonCapabilities |= Capability.users
-  broker.advance(1_000)
-  assert.deepEqual([...broker.store.state.access.users.keys()], ['root', 'node'])
-  assert.equal(createUser(broker, 'anna').code, 0)
 })
 
 test('a broker without settings of users says which are missing', (t) => {

@@ -10,7 +10,7 @@ export function remainingWaitMs({ request }: GrpcCall, wantedMs: number): number
   return leftMs >= 0 ? Math.min(leftMs, wantedMs) : wantedMs
 }
 
-/** Undefined if the client is connected to this replica, or to one of an older release. */
+/** Undefined if the client is connected to this replica. */
 export function creditOf(call: GrpcCall, waitMs: number): Credit | undefined {
   const { ext, isForwarded } = call.request
   const sizeBytes = isForwarded === true ? Number(ext.creditBytes) : Number.NaN

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { ALL_CAPABILITIES, Capability } from '@ringledger/network'
 import { RequestCode } from '@ringledger/protocol'
 import { defaultTopicConfig } from '@ringledger/store/state'
 import { GrpcCode } from '../../../../grpc/src/rocketmq/status.ts'
@@ -163,16 +162,13 @@ test('what would divide the messages, or move one position, is rejected', (t) =>
   assert.match(deleteGroup(broker, 'G').remark, /Stop all of them/)
 })
 
-test('the attribute is rejected with older replicas, key order, lite topics and a backlog', (t) => {
+test('the attribute is rejected with key order, lite topics and a backlog', (t) => {
   const broker = popLeader(t, {}, 1)
   const remarkOf = (attributes, more = {}) =>
     updateGroup(broker, 'G', { ...more, attributes: { ...BROADCASTING.attributes, ...attributes } })
       .remark
   assert.match(remarkOf({ '+lite.bind.topic': 'T' }), /by lite topic/)
   assert.match(remarkOf({ '+order.level': 'key' }, { consumeMessageOrderly: true }), /=queue/)
-  broker.commonCapabilities = ALL_CAPABILITIES & ~Capability.derivedGroups
-  assert.match(remarkOf({}), /every replica/)
-  broker.commonCapabilities = ALL_CAPABILITIES
   const puller = new Puller(broker, 'G', 2)
   puller.texts()
   puller.crash()

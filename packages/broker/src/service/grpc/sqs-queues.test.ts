@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { ALL_CAPABILITIES, Capability } from '@ringledger/network'
 import { RequestCode as Code, DEDUPLICATION_MS, ResponseCode } from '@ringledger/protocol'
 import { defaultTopicConfig, ENDLESS_RETRIES } from '@ringledger/store/state'
 import { proto } from '../../../../grpc/src/rocketmq/schema.ts'
@@ -200,7 +199,7 @@ for (const kind of Object.keys(KINDS)) {
     const broker = popLeader(t, { accessMessageInMemoryMaxRatio: 0 }, 1)
     for (const body of ['a0', 'b0', 'c0']) send(broker, body)
     create(broker, kind)
-    // An older release goes by this offset alone.
+    // Reports go by this offset alone.
     assert.equal(broker.store.state.offset('T', 'G', 0), 0)
     assertLag(broker, 3, 0)
     assert.equal(attempts(receive(broker)), 'a0:1 b0:1 c0:1')
@@ -341,17 +340,9 @@ test('other consumer groups of the topic see none of this', (t) => {
   assert.equal(broker.store.queues.maxOffset('%RETRY%H_T', 0), 1)
 })
 
-test('a queue needs every replica to support it, and stays changeable beside an older one', (t) => {
+test('a queue keeps its endless retries when an attribute changes', (t) => {
   const broker = popLeader(t)
-  const older = ALL_CAPABILITIES & ~Capability.sqsQueues
-  broker.commonCapabilities = older
-  assert.match(
-    configure(broker, { '+sqs.topic': 'T' }).remark,
-    /sqs\.topic can be set only when every replica .* supports it \(0\.7\.0 or later\)/,
-  )
-  broker.commonCapabilities = ALL_CAPABILITIES
   create(broker)
-  broker.commonCapabilities = older
   assert.equal(configure(broker, { '+sqs.wait.seconds': '20' }).code, 0)
   assert.equal(broker.store.state.groups.get('G').retryMaxTimes, ENDLESS_RETRIES)
 })

@@ -81,7 +81,7 @@ function parseSubject(text: string): string {
   throw new UsageError(`'${text}' must have the form User:name`)
 }
 
-/** Apache's brokers and older releases would drop what they do not understand. */
+/** Apache's brokers would drop what they do not understand. */
 function parsed<Result>(parse: () => Result): Result {
   try {
     return parse()

@@ -210,7 +210,7 @@ async function abandonedTransactionsAt(
 ): Promise<AdminError | undefined> {
   const address = leaderOf(group)
   const status = await statusAt(admin, address)
-  // A release without the field cannot list or resume abandoned transactions either.
+  // Apache's brokers lack the field, and cannot list or resume abandoned transactions either.
   if (status.or('storedAbandonedTransactions', 0) === 0) return undefined
   const { counts, isComplete } = await pendingAt(admin, address)
   const hasAny = counts.some(({ kind, messages }) => kind === 'abandoned' && messages > 0)

@@ -90,13 +90,13 @@ test('a persistent rejection is reported with its reason', async (t) => {
   assert.match(unknown.err, /n9 is not a replica of this Raft group: its replicas are n0, n1, n2/)
 })
 
-test('an older release is named as the reason', async (t) => {
+test('a broker without membership changes is named as the reason', async (t) => {
   const cluster = await FakeCluster.start()
   t.after(() => cluster.close())
   await cluster.addBroker('b', 0, [])
   const { code, err } = await cluster.run('removeMember', '-i', 'n1')
   assert.equal(code, 1)
-  assert.match(err, /upgrade every replica of the broker group first/)
+  assert.match(err, /they need RingLedger/)
 })
 
 test('a split brain with two leaders is changed only by address, or with --skipChecks', async (t) => {

@@ -68,7 +68,6 @@ async function dryRun(admin: Admin, address: string, ext: Options): Promise<Remo
     return await admin.invokeBroker(address, { code, ext: { ...ext, dryRun: true } })
   } catch (error) {
     if (!isUnsupported(error)) throw error
-    const problem = `${address} does not run RingLedger 0.5.0 or later, so nothing was deleted`
-    throw new AdminError(problem, 'upgrade all replicas of its broker group first')
+    throw new AdminError(`${address} does not run RingLedger, so nothing was deleted`)
   }
 }

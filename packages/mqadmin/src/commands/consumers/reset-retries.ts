@@ -53,7 +53,7 @@ export function retriesAfterReset(
   }
   if (unable.length > 0) {
     warnings.push(
-      `${unable.join(', ')} reset the offsets, but dropped no retries: that needs RingLedger 0.6.0 or later`,
+      `${unable.join(', ')} reset the offsets, but dropped no retries: that needs RingLedger's brokers`,
     )
   }
   const leftBehind = popped + pulled

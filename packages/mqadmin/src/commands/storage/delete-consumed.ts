@@ -105,11 +105,9 @@ async function free(
   }
   const onError = (error: unknown): undefined => {
     if (!(error instanceof AdminError)) throw error
-    const isOld = error instanceof UnsupportedError
+    const isApache = error instanceof UnsupportedError
     outcome.failures.push(
-      isOld
-        ? 'its leader does not run RingLedger 0.4.0 or later'
-        : `not included: ${error.message}`,
+      isApache ? 'its leader does not run RingLedger' : `not included: ${error.message}`,
     )
     if (!(error instanceof NoLeaderError)) return
     outcome.failures.push(

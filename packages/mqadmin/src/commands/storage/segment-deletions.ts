@@ -68,7 +68,7 @@ export class SegmentDeletions {
   }
 }
 
-/** -1: not counted yet. Apache's brokers and earlier releases report none, so nothing waits. */
+/** -1: not counted yet. Apache's brokers report none, so nothing waits. */
 function segmentsLeft({ ext }: RemotingCommand): number {
   return Number(ext.segmentCount ?? 0)
 }

@@ -60,7 +60,7 @@ export interface Backlogs {
   readonly ordered: ReadonlySet<string>
   /** The consumer groups with any missed, stranded or soon expiring messages. */
   readonly accounted: readonly Accounted[]
-  /** Leaders that run Apache RocketMQ or an earlier release. */
+  /** Leaders that run Apache RocketMQ. */
   readonly withoutSummaries: readonly NodeFacts[]
 }
 

@@ -193,7 +193,7 @@ export function replicasOf(members: readonly NodeFacts[]): Replica[] {
   return Array.from(ids, (id) => {
     const node = responding.get(id)
     const progress = views.find((one) => one.id === id)
-    // Releases up to 0.3.0 report a full disk only in these two ways.
+    // Plain mode reports no degradation, and a witness may be full before it reports one.
     const isFull =
       latestOf(node)?.or('diskFull', false) ||
       (progress?.connected && progress.disk?.freeBytes === 0)
@@ -220,10 +220,7 @@ function stateOf(
   const isWitness = groupOf(members).witnessIds.includes(id)
   if (isWitness && progress === undefined) return 'unknown'
   if (node !== undefined || (isWitness && progress?.connected)) {
-    if (progress === undefined) return 'up'
-    // A connection outlives its link, so with an older leader the follower's view counts too.
-    const isCutOff = progress.replicating === undefined && leaderIdOf(node) === ''
-    return isReplicating(progress) && !isCutOff ? 'up' : 'notReplicating'
+    return progress === undefined || isReplicating(progress) ? 'up' : 'notReplicating'
   }
   // The name servers may know no address of it, or also a former one.
   const seen = members.filter((one) => memberId(one) === id).map(presenceOf)

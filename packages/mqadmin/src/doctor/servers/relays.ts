@@ -58,6 +58,6 @@ function describe(gap: RelayGap): Pick<Finding, 'problem' | 'advice'> {
     advice:
       state === 'unreachable'
         ? "allow connections from the relay's host to that address, and check the relay's log"
-        : 'upgrade that replica to 0.6.0 or later',
+        : 'check that the address leads to a replica of RingLedger 0.7.0 or later',
   }
 }

@@ -42,10 +42,9 @@ const problems = (options) => findings(options).map(({ problem }) => problem)
 const CLOSED = 'notListening'
 const CUT = { connected: false, replicating: false }
 
-test('a healthy broker group has no finding, also under load or with an older leader', () => {
+test('a healthy broker group has no finding, also under load', () => {
   assert.deepEqual(kinds({ witness: 'n2' }), [])
   assert.deepEqual(kinds({ views: { n1: { behindBytes: 8e6, roundTripMs: 900 } } }), [])
-  assert.deepEqual(kinds({ views: { n1: { replicating: undefined } } }), [])
 })
 
 test('a follower or witness that does not replicate prevents a restart', () => {
@@ -56,7 +55,6 @@ test('a follower or witness that does not replicate prevents a restart', () => {
     { views: { n2: { replicating: false } } },
     { views: { n2: { replicating: false } }, witness: 'n2' },
     { views: { n2: { replicating: undefined, connected: false } } },
-    { views: { n2: { replicating: undefined } }, runtimes: { n2: { raftLeaderId: '' } } },
   ]) {
     assert.deepEqual(kinds(options), ['memberNotReplicating'])
   }

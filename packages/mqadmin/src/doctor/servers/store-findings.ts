@@ -55,7 +55,7 @@ function effectOn(node: NodeFacts): string {
 
 /** No step of it deletes an unconsumed message. */
 function freeingAdvice(node: NodeFacts): string {
-  // The commands need 0.4.0, which also added this field.
+  // Apache's brokers have neither this field nor the commands.
   if (!latestOf(node)?.has('diskLevel')) {
     return 'add disk space. A lower fileReservedTime also deletes unconsumed messages'
   }

@@ -41,7 +41,7 @@ const SAVE_PAUSE_FACTOR = 50
 /** After a crash at most about this much of the log is read again. */
 const MAX_UNSAVED_BYTES = 256 * 1024 * 1024
 const SETTLED_PER_TURN = 4_096
-/** Older releases write a tag hash where this one writes a time in ms. */
+/** Units that an older release has stored have a tag hash in place of the time in ms. */
 const HASH_LIMIT = 2 ** 32
 const LOOKED_UP_PER_READ = 64
 const NEIGHBOURS = 16

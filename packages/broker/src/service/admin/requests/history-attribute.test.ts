@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Capability } from '@ringledger/network'
 import { RequestCode, ResponseCode } from '@ringledger/protocol'
 import { TestBroker } from '../../broker-agent-fake.ts'
 
@@ -85,14 +84,4 @@ test('a probe that hangs fails its request in time, and its late success counts'
   assert.match(broker.frames()[0].command.remark, /have not ended within 4 s/)
   broker.agent.context.bucketProbe.onProbed('')
   assert.equal(update('T', HISTORY).code, ResponseCode.SUCCESS)
-})
-
-test('only the first history waits for every replica', (t) => {
-  const { broker, update, assertRejected } = leader(t)
-  broker.commonCapabilities &= ~Capability.tiered
-  assertRejected('T', HISTORY, /only when every replica .* supports it/)
-  broker.commonCapabilities |= Capability.tiered
-  assert.equal(update('T', HISTORY).code, ResponseCode.SUCCESS)
-  broker.commonCapabilities &= ~Capability.tiered
-  assert.equal(update('U', HISTORY).code, ResponseCode.SUCCESS)
 })

@@ -5,7 +5,6 @@
  */
 
 import type { Clock, EventLog, Guard, Random, WriteKind } from '@ringledger/base'
-import type { Capability } from '@ringledger/network'
 import type { UniqueIds } from '@ringledger/protocol'
 import type { NodeSettings } from '@ringledger/settings'
 import type { LiveSettings } from '../../../settings/live-settings.ts'
@@ -87,8 +86,6 @@ export interface BrokerContext {
   readonly delayLevelsMs: readonly number[]
   /** Wall time at which this thread started. */
   readonly startedAtMs: number
-  /** Whether every replica of the broker group has announced it. Always in plain mode. */
-  everyReplicaHas(capability: Capability): boolean
   /** This replica's disk has no space for this kind of write; by default, for a new message. */
   diskFull(kind?: WriteKind): boolean
   /** The number of corrupt entries in this replica's log that are not repaired yet. */

@@ -12,8 +12,7 @@ import type { RoleView } from './role.ts'
 
 export interface SiteReport {
   readonly name: string
-  /** Absent in 0.4.0. */
-  readonly brokerName?: string
+  readonly brokerName: string
   readonly selfId: string
   /** The replicas of the site, from `dLegerPeers`. */
   readonly replicas: ReturnType<typeof addressesOf>

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Capability } from '@ringledger/network'
 import { RequestCode, ResponseCode } from '@ringledger/protocol'
 import { bodiesOf, failOver, keyLeader, popKeys, setLevel } from '../pop/order/key-client-fake.ts'
 import { ack, changeTimeRequest, pop, poppedIn, popRequest } from '../pop/pop-client-fake.ts'
@@ -89,9 +88,7 @@ test('changes that would break order are rejected with the reason', (t) => {
   assert.match(setLevel(broker, 'queue').remark, /while its consumers run/)
   failOver(broker)
   assert.match(setLevel(broker, 'queue').remark, /this leader is new/)
-  broker.commonCapabilities &= ~Capability.keyOrder
   assert.equal(setLevel(broker, 'key', { retryMaxTimes: 3 }).code, ResponseCode.SUCCESS)
   broker.advance(10_000)
   assert.equal(setLevel(broker, 'queue').code, ResponseCode.SUCCESS)
-  assert.match(setLevel(broker, 'key').remark, /only when every replica/)
 })

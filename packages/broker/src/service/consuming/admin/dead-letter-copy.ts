@@ -63,7 +63,7 @@ function consumedTopicsOf(group: string, context: ConsumingContext): Set<string>
   return new Set(topics.filter((topic) => !isRetryTopic(topic)))
 }
 
-/** RocketMQ and 0.2.0 keep the RETRY_TOPIC that a forwarded message has inherited. */
+/** In letters that RocketMQ or 0.2.0 has stored, a forwarded message keeps its RETRY_TOPIC. */
 function topicWith(
   letter: MessageView,
   topics: ReadonlySet<string>,

@@ -1,7 +1,6 @@
 /** What a deletion or a clone of offsets does with retries and open pops. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Capability } from '@ringledger/network'
 import { RequestCode as Code, decodeMessage } from '@ringledger/protocol'
 import { decodeStateRecord, encodeStateMessage } from '@ringledger/store/state'
 import { failOver, keyLeader, popKeys, setLevel } from '../pop/order/key-client-fake.ts'
@@ -120,12 +119,9 @@ test('a rejected deletion names its cause, and changes nothing', (t) => {
   broker.advance(61_000)
   rejects(/is a retry topic/, { topic: '%RETRY%G_T' })
   rejects(/system topic/, { topic: 'RMQ_SYS_TRANS_HALF_TOPIC' })
-  broker.commonCapabilities &= ~Capability.pops
-  rejects(/every replica/)
   for (const dryRun of ['true', 'false']) {
     assert.equal(broker.request(deletion({ group: 'H', dryRun })).ext.hadOffsets, 'false')
   }
-  broker.commonCapabilities |= Capability.pops
   const subscribe = (topic) => {
     const consumer = { groupName: 'G', subscriptionDataSet: [{ topic, subString: '*' }] }
     const body = JSON.stringify({ clientID: 'one', consumerDataSet: [consumer] })

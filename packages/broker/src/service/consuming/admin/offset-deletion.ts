@@ -4,7 +4,6 @@
  * one that a failover has interrupted.
  */
 
-import { Capability } from '@ringledger/network'
 import {
   extBool,
   groupNameProblem,
@@ -30,9 +29,6 @@ import type { AnyHandler, ConsumingContext, SlicedHandler } from '../context.ts'
 import { FOR_OFFSET_DELETION } from '../groups/members/presence.ts'
 import { ownRetryTopicDeletion } from './admin-consumer-group.ts'
 
-const TOO_OLD =
-  'offsets can be deleted only when every replica of the broker group is connected and runs 0.5.0 or later'
-
 /** With `dryRun`, it only checks and counts. */
 const handleDeleteOffsets: SlicedHandler = function* ({ ext }, context) {
   const [group, topic] = [requireExt(ext, 'group'), requireExt(ext, 'topic')]
@@ -48,8 +44,6 @@ const handleDeleteOffsets: SlicedHandler = function* ({ ext }, context) {
   checkDeletion(group, topic, context)
   refreshLag(context)
   const hadOffsets = names.some((name) => context.offsets.hasAny(name, group))
-  const mayDelete = context.everyReplicaHas(Capability.pops)
-  if (hadOffsets && !mayDelete) throw invalid(TOO_OLD)
   // Without any offset, the account has all messages of the topic.
   const lost = hadOffsets ? account : undefined
   const counts = {
@@ -60,7 +54,7 @@ const handleDeleteOffsets: SlicedHandler = function* ({ ext }, context) {
   }
   if (extBool(ext, 'dryRun', false)) return { ...SUCCESS, ext: counts }
   const deletionOf = (topics: string[]): StateRecord => ({ kind: 'deleteOffsets', group, topics })
-  if (mayDelete) yield* applied(batchesOf(names), deletionOf, context)
+  yield* applied(batchesOf(names), deletionOf, context)
   // Until the end of the pops has committed, the next leader would restore offsets from them.
   requireKnownPops(context, scope)
   const result = yield* callback<AppendResult>((done) => context.openWork().pop.sync(done))

@@ -102,7 +102,7 @@ const handleConsumerGroupSummaries: SlicedHandler = function* (request, context)
     const letters = hasLetters ? context.topics.get(dlqTopicOf(group)) : undefined
     const deadLetters = letters === undefined ? 0 : yield* messagesIn(letters, context)
     const row = [group, context.consumers.of(group).members.length, outTps, lag, deadLetters]
-    // To `doctor` of every release, the column means that dead letters cannot be resent.
+    // Despite its name `ordered`, the column means that dead letters cannot be resent.
     if (withOrder) row.push(Number(resendingOf(group, context) === 'impossible'))
     groups.push(withAccounting ? [...row, ...(yield* accountingRow(context, group, wanted))] : row)
   }

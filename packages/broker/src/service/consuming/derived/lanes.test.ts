@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { ALL_CAPABILITIES, Capability } from '@ringledger/network'
 import { MessageView, RequestCode, ResponseCode } from '@ringledger/protocol'
 import {
   decodeStateRecord,
@@ -255,9 +254,6 @@ test('unsupported combinations are rejected with their reason', (t) => {
   assert.match(remarkOf('G', {}, { '+message.model': 'broadcasting' }), /every consumer gets/)
   new Puller(broker, 'Local', 2, { messageModel: 'BROADCASTING' })
   assert.match(remarkOf('Local'), /are broadcasting/)
-  broker.commonCapabilities = ALL_CAPABILITIES & ~Capability.derivedGroups
-  assert.match(remarkOf('G'), /every replica/)
-  broker.commonCapabilities = ALL_CAPABILITIES
   assert.equal(remarkOf('G'), undefined)
   for (let count = 0; count < MAX_LANES; count++) updateGroup(broker, `G--${count}`, {})
   assert.match(updateGroup(broker, LANE, {}).remark, /64 lanes/)
@@ -287,7 +283,7 @@ test('a baseline is deleted with its lanes, once they are closed', (t) => {
   assert.ok(![...state.offsetPairs()].some(({ group }) => group === LANE))
 })
 
-test('spans are in snapshots, and their record is one of offsets for older releases', (t) => {
+test('spans are in snapshots, and their record is stored as one of offsets', (t) => {
   const broker = setUp(t)
   canary(broker)
   const copy = new ReplicatedState(broker.store.state.content())

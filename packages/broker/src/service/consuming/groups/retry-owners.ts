@@ -2,7 +2,7 @@
  * Separates consumer groups whose retry topics have the same name. `%RETRY%a_b_c` is the pull retry
  * topic of consumer group `a_b_c`, and the V1 POP retry topic of (`a`, `b_c`) and of (`a_b`, `c`).
  * A pair whose V1 name has another user writes to its V2 name, which is unique. Retries from before
- * that, or from an older broker, are told apart by their properties. Invariant: a message is
+ * that, or in a migrated store, are told apart by their properties. Invariant: a message is
  * withheld from a consumer group only on evidence that it belongs to another.
  */
 import {
@@ -108,7 +108,7 @@ function belongsTo(
   return !isOfOther || isCopyFrom(own.topic)
 }
 
-/** Older brokers did not name the consumer group in a retry, but the key index has its topic. */
+/** Retries that RocketMQ or 0.2.0 stored name no consumer group, but the key index has the topic. */
 function hasOriginal(context: Context, topic: string, retry: Retry): boolean {
   const key = retry.properties.get(PropertyName.UNIQ_KEY)
   if (key === undefined) return false

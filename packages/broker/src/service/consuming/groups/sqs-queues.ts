@@ -1,6 +1,6 @@
 /**
  * Knows the topics of SQS queues, and stores each queue's first offsets before anyone receives from
- * it. Reports then count its backlog, and an older release starts at its first message too.
+ * it. Reports then count its backlog.
  */
 import { sqsTopicOf } from '@ringledger/protocol'
 import type { ConsumerGroupConfig, StateRecord } from '@ringledger/store/state'

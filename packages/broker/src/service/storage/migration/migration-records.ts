@@ -152,7 +152,7 @@ export class MigrationRecords {
   }
 
   /**
-   * Parts of a snapshot that is never completed. Replicas, also of 0.1.0+3057885, raise their
+   * Parts of a snapshot that is never completed. Replicas raise their
    * queues to the rows of such a part, and ignore it otherwise.
    */
   queueRecords(migrated: MigratedState, term: number): StateRecord[] {

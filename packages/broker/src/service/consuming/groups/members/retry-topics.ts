@@ -25,7 +25,7 @@ export class RetryTopics implements TermService {
 
   constructor(context: Needs<'clock' | 'subscriptionGroups' | 'topics'>) {
     this.#context = context
-    // Includes consumer groups that older releases created without a retry topic.
+    // Includes consumer groups that were migrated or stored without a retry topic.
     for (const config of this.#context.subscriptionGroups.all()) this.#look(config)
   }
 

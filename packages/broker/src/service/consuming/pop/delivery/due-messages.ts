@@ -1,7 +1,7 @@
 /**
  * The timed-out messages of SQS queues. SQS honours a late delete or extension until the message is
  * received again, so their checkpoints stay open, and each pop claims only what it can take.
- * Invariant: the log knows nothing of this, so a leader of any release redelivers them.
+ * Invariant: the log knows nothing of this, so the next leader redelivers them.
  */
 
 import { sqsTopicOf } from '@ringledger/protocol'

@@ -13,7 +13,7 @@ export const MAX_MESSAGES_PER_POP = 32
 
 /** The most checkpoints in a `pops` record. */
 export const POPS_PER_RECORD = 1_024
-/** Their ids lie above all record offsets, and within the 15 digits that 0.4.0 reads. */
+/** Their ids lie above all record offsets, and within the 15 digits of a `done` mark. */
 const FIRST_POPS_ID = 2 ** 49
 /** The ids repeat after so many records, which takes years. */
 const RECORDS_PER_CYCLE = 2 ** 38
@@ -90,7 +90,7 @@ export interface OrderState {
 export interface DoneMark {
   readonly id: number
   readonly mask: number
-  /** The part of `mask` that timed out and was not acknowledged. Older versions omit it. */
+  /** The part of `mask` that timed out and was not acknowledged. Older stored records omit it. */
   readonly timedOutMask?: number | undefined
 }
 

@@ -80,7 +80,6 @@ export interface SuspectOutcomes {
 
 type CheckpointLogContext = Needs<
   | 'clock'
-  | 'everyReplicaHas'
   | 'log'
   | 'offsets'
   | 'popLongPolls'
@@ -259,9 +258,7 @@ export class CheckpointLog {
     const followsReset = queue.hasUnrecordedReset || undefined
     queue.hasUnrecordedReset = false
     if (followsReset) this.confirmReset(queue)
-    // The reset has decided about the messages before it.
-    const hidesNext = queue.popsOnlyCount > 0 && !followsReset
-    const range = { recordedTo, fromOffset, nextOffset, followsReset, hidesNext }
+    const range = { recordedTo, fromOffset, nextOffset, followsReset }
     const record = { messages: checkpoint.messages, doneMask: 0, ...range }
     if (queue.popsOnlyCount > 0) this.#rounds.writeOpened()
     this.#rounds.add(encodeCheckpoint(this.#context, record), (result) => {
@@ -361,7 +358,7 @@ export class CheckpointLog {
   write(checkpoint: Checkpoint, record: CheckpointRecord, onWritten: OnWritten): boolean {
     const { clock } = this.#context
     const { order } = record
-    // An older release continues after an ordered pop, whatever the offset in the log says.
+    // An ordered pop moves the position past earlier messages, whatever the offset in the log says.
     if (order !== undefined && this.popsOnly.count > 0) {
       if (this.positions.find(checkpoint.queue)?.popsOnlyCount) this.popsOnly.makeDue(this.end)
     }

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Capability } from '@ringledger/network'
 import { defaultTopicConfig } from '@ringledger/store/state'
 import type { TestBroker } from '../../../broker-agent-fake.ts'
 import { ack, pop, popLeader, poppedIn, popRequest, send, texts } from '../pop-client-fake.ts'
@@ -100,7 +99,7 @@ test('a topic is deleted while a pop is in progress: its offset does not come ba
 /** Two pops are in progress, and the log takes only the second one. */
 function popWithGap(broker: TestBroker): number {
   // Otherwise both would share a record.
-  broker.commonCapabilities &= ~Capability.pops
+  broker.agent.context.openWork().pop.prepareStop(() => {})
   assert.deepEqual(pop(broker), [], 'creates the group')
   for (let number = 10; number < 40; number++) send(broker, `m${number}`)
   const { port } = broker

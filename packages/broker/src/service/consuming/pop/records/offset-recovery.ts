@@ -45,7 +45,7 @@ export class PopOffsetRecovery {
   note(record: CheckpointRecord, notedAt: number): void {
     const { messages, nextOffset, followsReset } = record
     if (nextOffset === undefined) return
-    // A record of an older version continues where the last piece ended.
+    // A stored record without `fromOffset` continues where the last piece ended.
     const fromOffset = record.fromOffset ?? 0
     const recordedTo = record.recordedTo ?? fromOffset
     const { topic, group, queueId } = messages

@@ -115,7 +115,7 @@ export class OrderRecovery {
     const { cursor } = section
     const passedTo = Math.max(section.passedTo, offsets.query(topic, group, queueId))
     const fromOffset = Math.max(passedTo, section.fromOffset)
-    // A record was corrupt, or a leader of an older release has released it.
+    // A record was corrupt, or was released before 0.4.0, whose stores still open.
     const hasGap = fromOffset > Math.max(passedTo, store.queues.minOffset(topic, queueId))
     if (hasGap || fromOffset > cursor) return undefined
     const deliveries = [...new Set(noted.deliveries)].sort((a, b) => a.id - b.id)

@@ -2,7 +2,7 @@
  * What the leader knows of a consumer group's unordered pops in one queue: its position and its
  * open checkpoints. Invariants: the position never passes a message whose checkpoint is not in the
  * log; pops never move the offset in the log past an unfinished message that only a `pops` record
- * covers, because older releases skip that record.
+ * covers, because Apache's broker skips that record.
  */
 
 import type { TermScope } from '../../../common/context/term.ts'

@@ -1,7 +1,6 @@
-/** What older releases find in the log, and what the leader's readers see meanwhile. */
+/** What Apache's broker finds in the log, and what the leader's readers see meanwhile. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Capability } from '@ringledger/network'
 import { RequestCode as Code, decodeMessage } from '@ringledger/protocol'
 import type { TestBroker } from '../../../broker-agent-fake.ts'
 import { REVIVE_GROUP } from '../../../common/messages/migrated-pops.ts'
@@ -88,10 +87,6 @@ test('very many positions are saved every 5 s, and few again every second', (t) 
 
 const REWRITES = {
   'after 5 s': (broker) => pass(broker, 5_000),
-  'when an older replica connects': (broker) => {
-    broker.commonCapabilities &= ~Capability.pops
-    broker.run()
-  },
   'before a clean stop': (broker) => {
     const seen = []
     broker.agent.flushOffsets(() => seen.push(loggedOffset(broker)))
@@ -127,12 +122,11 @@ test('a rewrite that fails keeps the offset back, and is repeated', (t) => {
   const { broker } = withOpenPop(t)
   let appends = 0
   broker.port.failWith = () => (appends++ === 0 ? 'DISK_FULL' : undefined)
-  broker.commonCapabilities &= ~Capability.pops
+  broker.agent.context.openWork().pop.prepareStop(() => {})
   broker.run()
   send(broker, 'd')
   assert.deepEqual(texts(pop(broker)), ['d'])
-  const { next, to } = JSON.parse(recordsOf(broker).at(-1).body)
-  assert.deepEqual({ next, to }, { next: undefined, to: 4 })
+  assert.equal(JSON.parse(recordsOf(broker).at(-1).body).next, 4)
   pass(broker, 500)
   assert.equal(loggedOffset(broker), 1)
   pass(broker, 1_000)
@@ -267,9 +261,9 @@ test('an idle queue is dropped, and keeps its position', (t) => {
   assert.deepEqual(texts(pop(broker)), ['d'])
 })
 
-test('plain mode writes no pops records, although no replica lacks a capability', () => {
+test('plain mode writes no pops records', () => {
   for (const isRaft of [false, true]) {
-    const context = { settings: { enableDLegerCommitLog: isRaft }, everyReplicaHas: () => true }
+    const context = { settings: { enableDLegerCommitLog: isRaft } }
     assert.equal(new PopsOnly(context).isAllowed, isRaft)
   }
 })

@@ -1,10 +1,9 @@
 /**
  * Tracks the open checkpoints that only `pops` records cover, and decides when they are rewritten
- * as `ck`. Each holds back its queue's consumer offset, from which an older release would repeat
- * all messages. Invariant: no checkpoint enters `pops` while a replica may be unable to read it.
+ * as `ck`. Each holds back its queue's consumer offset, from which Apache's broker would repeat
+ * all messages, because it skips `pops`. Invariant: plain mode writes no `pops` record.
  */
 
-import { Capability } from '@ringledger/network'
 import { isPlain } from '@ringledger/settings'
 import type { Needs } from '../../context.ts'
 import type { Checkpoint } from '../model/checkpoint.ts'
@@ -21,22 +20,21 @@ export class PopsOnly {
   readonly order: RecordOrder = new RecordOrder()
   /** With those in flight. */
   count = 0
-  readonly #context: Needs<'everyReplicaHas' | 'offsets' | 'settings'>
+  readonly #context: Needs<'offsets' | 'settings'>
   /** The records below each `end` are due at that time. */
   readonly #ages: { readonly dueMs: number; end: number }[] = []
   #dueBelow = 0
-  #isAnnounced: boolean
-  #isEnded = false
+  #isAllowed: boolean
   #owesOffsets = false
   readonly #waiting: (() => void)[] = []
 
-  constructor(context: Needs<'everyReplicaHas' | 'offsets' | 'settings'>) {
+  constructor(context: Needs<'offsets' | 'settings'>) {
     this.#context = context
-    this.#isAnnounced = isAnnounced(context)
+    this.#isAllowed = !isPlain(context.settings)
   }
 
   get isAllowed(): boolean {
-    return this.#isAnnounced && !this.#isEnded
+    return this.#isAllowed
   }
 
   /** The checkpoints of the records below this offset must be rewritten. */
@@ -71,13 +69,12 @@ export class PopsOnly {
 
   /** For the rest of the term. Calls back when none is left, and the positions are saved. */
   end(onDone: () => void): void {
-    this.#isEnded = true
+    this.#isAllowed = false
     this.#owesOffsets = true
     this.#waiting.push(onDone)
   }
 
   duty(nowMs: number): void {
-    this.#isAnnounced = isAnnounced(this.#context)
     for (let age = this.#ages[0]; age !== undefined && age.dueMs <= nowMs; age = this.#ages[0]) {
       this.makeDue(age.end)
       this.#ages.shift()
@@ -97,8 +94,4 @@ export class PopsOnly {
     queue.popsOnlyCount += change
     this.count += change
   }
-}
-
-function isAnnounced(context: Needs<'everyReplicaHas' | 'settings'>): boolean {
-  return !isPlain(context.settings) && context.everyReplicaHas(Capability.pops)
 }

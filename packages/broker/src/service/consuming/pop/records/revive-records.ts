@@ -20,7 +20,7 @@ import { readPops } from './pops-record.ts'
 
 /** RocketMQ skips it. It finds these messages by the consumer offset, which has not passed them. */
 const ORDERED_TAG = 'ordered'
-/** Not `ordered`, after which an older release would skip the unfinished messages of other keys. */
+/** Not `ordered`, whose replay would skip the unfinished messages of other keys. */
 const KEYED_TAG = 'keyed'
 const WINDOW_TAG = 'window'
 const DONE_TAG = 'done'
@@ -51,14 +51,12 @@ export interface CheckpointRecord {
   /** Set in `pops`, and by a rewrite. Absent: the record's own queue offset is the id. */
   readonly id?: number | undefined
   readonly doneMask: number
-  /** The consumer group's offset before this pop. Older versions omit it. */
+  /** The consumer group's offset before this pop. Older stored records omit it. */
   readonly fromOffset?: number | undefined
   /** All lower offsets have committed checkpoints. Absent: equal to `fromOffset`. */
   readonly recordedTo?: number | undefined
   /** The consumer group's offset after this pop. Absent: the record does not advance it. */
   readonly nextOffset?: number | undefined
-  /** Older releases must not advance to `nextOffset`: only `pops` covers messages before it. */
-  readonly hidesNext?: boolean | undefined
   /** The offset was reset, so the offsets in earlier records no longer apply. */
   readonly followsReset?: boolean | undefined
   /** The message of another checkpoint that moves to this one. */
@@ -113,8 +111,7 @@ export function encodeCheckpoint(context: Encoding, record: CheckpointRecord): B
     id,
     from: fromOffset,
     upTo: recordedTo === fromOffset ? undefined : recordedTo,
-    next: record.hidesNext ? undefined : nextOffset,
-    to: record.hidesNext ? nextOffset : undefined,
+    next: nextOffset,
     moved: followsReset,
     done: replaces === undefined ? undefined : marksText([replaces]),
     former: former === undefined ? undefined : [former.startOffset, former.popTimeMs],
@@ -153,7 +150,6 @@ export function encodePops(context: Encoding, body: Buffer): Buffer {
   return encodeReviveRecord(context, 0, POPS_TAG, body)
 }
 
-/** Older versions skip this record. */
 export function encodeReset(context: Encoding, { group, topic, queueIds }: OffsetReset): Buffer {
   const body = { c: group, t: topic, q: queueIds }
   return encodeReviveRecord(context, 0, RESET_TAG, JSON.stringify(body))
@@ -305,7 +301,7 @@ function isCount(value: unknown): value is number {
 
 /**
  * `id:mask,id:mask,…` with decimal ids and hexadecimal masks. `!timedOutMask` follows its mark as
- * an element of its own, which older versions skip.
+ * an element of its own.
  */
 function marksText(marks: readonly DoneMark[]): string {
   const textOf = ({ id, mask, timedOutMask }: DoneMark): string =>
