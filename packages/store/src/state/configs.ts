@@ -18,6 +18,11 @@ export type ConsumerGroupConfig = SubscriptionGroupConfig & {
    * release that does not know this field drops it, and so keeps the consumer group.
    */
   isTransient?: true
+  /**
+   * The end of the log and the wall time when an operator created it. Only the record that creates
+   * the consumer group sets it. A release that does not know this field drops it.
+   */
+  creation?: { readonly position: number; readonly atMs: number }
 }
 
 /** Every replica keeps state for each queue, so their number is limited. */
@@ -108,8 +113,9 @@ export function defaultConsumerGroupConfig(groupName: string): ConsumerGroupConf
   }
 }
 
-/** The configuration as tools see it, and as it is stored after an operator's change. */
-export function asPermanent({ isTransient, ...config }: ConsumerGroupConfig): ConsumerGroupConfig {
+/** The configuration as tools see it, and as the record of an operator's change has it. */
+export function asPermanent(stored: ConsumerGroupConfig): ConsumerGroupConfig {
+  const { isTransient, creation, ...config } = stored
   return config
 }
 
@@ -164,6 +170,8 @@ export function readConsumerGroupConfig(value: unknown): ConsumerGroupConfig | s
     return `consumer group ${groupName}: unknown groupRetryPolicy`
   config.groupRetryPolicy = storable(config.groupRetryPolicy, POLICY_DEPTH) as GroupRetryPolicy
   if (value.isTransient === true) config.isTransient = true
+  const { position, atMs } = isObject(value.creation) ? value.creation : {}
+  if (isCount(position) && isCount(atMs)) config.creation = { position, atMs }
   const isEndless = config.retryMaxTimes < 0 || config.retryMaxTimes > ENDLESS_RETRIES
   return isEndless ? { ...config, retryMaxTimes: ENDLESS_RETRIES } : config
 }

@@ -391,7 +391,7 @@ export class ReplicatedState {
         this.#offsetsVersion = this.#next(this.#offsetsVersion)
         return
       case 'group':
-        this.#setGroup(record.config)
+        this.#setGroup(changedGroup(this.#groups.get(record.config.groupName), record.config))
         this.#groupsVersion = this.#next(this.#groupsVersion)
         return
       case 'deleteGroup':
@@ -508,6 +508,16 @@ export class ReplicatedState {
       timestamp: this.#nowMs(),
     }
   }
+}
+
+/** No change moves the point at which a consumer group starts, or gives an existing one a point. */
+function changedGroup(
+  known: ConsumerGroupConfig | undefined,
+  config: ConsumerGroupConfig,
+): ConsumerGroupConfig {
+  if (known === undefined) return config
+  const { creation: _, ...changed } = config
+  return known.creation === undefined ? changed : { ...changed, creation: known.creation }
 }
 
 function accessProblem(record: AccessRecord, { users, quotas }: LatestTables): string | undefined {

@@ -60,8 +60,10 @@ function progressOf(
   const topic = config.topicName
   return Array.from({ length: config.readQueueNums }, (_, queueId) => {
     const queue = context.store.queues.find(topic, queueId)
-    const consumerOffset = Math.max(context.offsets.query(topic, group, queueId), 0)
-    const lastMs = consumerOffset > 0 ? keptStoreTimeAt(context, queue, consumerOffset - 1) : 0
+    const stored = context.offsets.query(topic, group, queueId)
+    const consumerOffset =
+      stored >= 0 ? stored : (queue && context.offsets.creations.earliestStartIn(queue, group)) || 0
+    const lastMs = stored > 0 ? keptStoreTimeAt(context, queue, stored - 1) : 0
     const oldest = withLag && queue ? oldestUnconsumed(context, queue, group) : undefined
     const oldestTimestamp = oldest === undefined ? -1 : keptStoreTimeAt(context, queue, oldest)
     const progress = {

@@ -62,7 +62,7 @@ import { hasOtherUser, noteGroupDeletion } from '../groups/retry-owners.ts'
 
 const MAX_GROUPS_PER_REQUEST = 10_000
 
-type ChangeContext = OrderLevelContext & GroupChangeContext
+type ChangeContext = OrderLevelContext & GroupChangeContext & Needs<'changes'>
 
 function groupChange(data: JsonObject, context: ChangeContext): StateRecord {
   const config = requestedConsumerGroupConfig(data)
@@ -79,7 +79,10 @@ function groupChange(data: JsonObject, context: ChangeContext): StateRecord {
   const attributes = { ...changedAttributes(current, change, GROUP_RULES), ...modes }
   const changed = checkDerivation(checkSqsQueue({ ...config, attributes }), context)
   checkOrderLevel(changed, context)
-  return { kind: 'group', config: changed }
+  // A lane starts where it opens.
+  const isNew = !isLane && context.changes.latest.groups.get(config.groupName) === undefined
+  const creation = { position: store.appendedPosition, atMs: Math.floor(context.clock.wallMs()) }
+  return { kind: 'group', config: isNew ? { ...changed, creation } : changed }
 }
 
 export const handleUpdateConsumerGroup: Handler<

@@ -41,6 +41,7 @@ export function nextOffset(
 ): number {
   if (store.state.derived.ownsNothing(group, queue.topic)) return queue.maxOffset
   const committed = offsets.firstUnconsumed(queue.topic, group, queue.queueId)
+  if (committed < 0) return offsets.creations.earliestStartIn(queue, group) ?? queue.minOffset
   return committed >= queue.maxOffset ? queue.maxOffset : Math.max(committed, queue.minOffset)
 }
 
@@ -59,7 +60,7 @@ export function topicLag(context: LagContext, topic: string, group: string): Con
   return lag
 }
 
-/** Without a consumer offset, all messages of the queue count. */
+/** Without a consumer offset, all messages count, or those since the consumer group's creation. */
 export function queueLag(
   context: LagContext,
   topic: string,

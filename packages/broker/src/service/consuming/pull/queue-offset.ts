@@ -6,6 +6,7 @@ import { extInt, extLong, RequestCode, ResponseCode, requireExt } from '@ringled
 import { type BrokerRequest, RequestError, type Response } from '../../common/context/request.ts'
 import type { QueueView } from '../../common/context/store-view.ts'
 import type { Handler, Needs } from '../context.ts'
+import { offsetResponse } from '../groups/offsets/consumer-offset.ts'
 import type { Lookup } from '../groups/offsets/stale-offsets.ts'
 
 /** @throws RequestError instead of taking a queue for empty that this replica may just not know */
@@ -22,10 +23,6 @@ function queueOf(
   )
 }
 
-function offsetResponse(offset: number): Response {
-  return { code: ResponseCode.SUCCESS, ext: { offset: String(offset) } }
-}
-
 /** The client may continue at this offset. */
 function lookupResponse(
   by: Lookup,
@@ -39,8 +36,12 @@ function lookupResponse(
 }
 
 /** Returns 0 for unknown topics and queues, as RocketMQ does. */
-export const handleMaxOffset: Handler<'offsets' | 'role' | 'store'> = (request, context) =>
-  lookupResponse('end', queueOf(request, context)?.maxOffset ?? 0, request, context)
+export const handleMaxOffset: Handler<'offsets' | 'role' | 'store'> = (request, context) => {
+  const queue = queueOf(request, context)
+  const created =
+    queue && context.offsets.creations.takeExpected(request.ticket.connectionId, queue)
+  return lookupResponse('end', created ?? queue?.maxOffset ?? 0, request, context)
+}
 
 export const handleMinOffset: Handler<'role' | 'store'> = (request, context) => {
   context.store.history.requireTables()

@@ -10,9 +10,16 @@ import {
   requireExt,
 } from '@ringledger/protocol'
 import { queueCountOf } from '@ringledger/store/state'
+import { afterReads } from '../../../common/context/after-reads.ts'
 import { changeError, failureResponse } from '../../../common/context/failures.ts'
 import type { GroupQueue } from '../../../common/context/open-work.ts'
-import { invalid, RequestError, SUCCESS } from '../../../common/context/request.ts'
+import {
+  invalid,
+  RequestError,
+  type Response,
+  SUCCESS,
+  type Ticket,
+} from '../../../common/context/request.ts'
 import { appendFailure } from '../../../common/messages/put-message.ts'
 import { topicToRead } from '../../../common/topics/light-topics.ts'
 import type { Handler, Needs } from '../../context.ts'
@@ -23,41 +30,79 @@ const FROM_LAST = 'CONSUME_FROM_LAST_OFFSET'
 /** The version number of 4.4.0, the last client that uses the VIP channel by default. */
 const LAST_VIP_VERSION = 293
 
-export const handleQueryOffset: Handler<
-  'clock' | 'consumers' | 'lightQueues' | 'offsets' | 'role' | 'settings' | 'store' | 'topics'
-> = ({ ext, ticket }, context) => {
+const NOT_FOUND: Response = {
+  code: ResponseCode.QUERY_NOT_FOUND,
+  ext: {},
+  remark: 'Not found, maybe this group consumer boot first',
+}
+
+export const handleQueryOffset: Handler = ({ ext, ticket }, context) => {
+  const { offsets, role, store } = context
   const group = requireExt(ext, 'consumerGroup')
   const topic = requireExt(ext, 'topic')
   const queueId = extInt(ext, 'queueId')
-  const known = context.offsets.query(topic, group, queueId)
-  if (known >= 0) return { code: ResponseCode.SUCCESS, ext: { offset: String(known) } }
+  const queue = { topic, group, queueId }
+  offsets.creations.takeExpected(ticket.connectionId, queue)
+  const known = offsets.query(topic, group, queueId)
+  if (known >= 0) return offsetResponse(known)
+  if (!role.serving && store.lacksState) throw mayLackOffsets(topic)
   const isThere = queueId < (topicToRead(context, topic)?.readQueueNums ?? 0)
-  if (!context.role.serving && context.store.lacksState) throw mayLackOffsets(topic)
-  const isZeroAllowed = isThere && extBool(ext, 'setZeroIfNotFound', true)
-  const registered = context.consumers.registered(group)
-  const startsAtEnd = registered?.consumeFromWhere === FROM_LAST && !isRetryTopic(topic)
   // A client that chose for itself could start after the opening of its lane.
-  const ofLane = isThere ? derivedStartOf({ topic, group, queueId }, context) : undefined
-  let first = -1
-  if (ofLane !== undefined) first = ofLane
-  else if (isZeroAllowed && beginsAtFirst(topic, queueId, context)) first = 0
-  else if (isZeroAllowed && startsAtEnd) {
-    first = context.offsets.stale.startOffsetOf(topic, queueId)
+  const ofLane = isThere ? derivedStartOf(queue, context) : undefined
+  if (ofLane !== undefined) return startAt(ofLane, queue, ticket, context)
+  if (!isThere || !extBool(ext, 'setZeroIfNotFound', true)) return notFound(topic, context)
+  if (beginsAtFirst(topic, queueId, context)) return startAt(0, queue, ticket, context)
+  if (isRetryTopic(topic)) return notFound(topic, context)
+  const read = (): number | undefined => {
+    const stored = store.queues.find(topic, queueId)
+    return stored && offsets.creations.startIn(stored, group)
   }
-  if (first < 0) {
-    // After "not found" a consumer starts at the end of the queue, and skips its backlog.
-    if (!context.role.serving) throw mayLackOffsets(topic)
-    return {
-      code: ResponseCode.QUERY_NOT_FOUND,
-      ext: {},
-      remark: 'Not found, maybe this group consumer boot first',
-    }
-  }
-  const isMember = registered?.members.has(ticket.connectionId) ?? false
-  if (isMember && context.role.serving) {
-    context.offsets.update(topic, group, queueId, first, context.clock.monotonicMs())
-  }
-  return { code: ResponseCode.SUCCESS, ext: { offset: String(first) } }
+  return afterReads(context, ticket, read, (created) =>
+    chosenStart(created, queue, ticket, context),
+  )
+}
+
+/** The client's `consumeFromWhere` decides. `created`: the end at the consumer group's creation. */
+function chosenStart(
+  created: number | undefined,
+  queue: GroupQueue,
+  ticket: Ticket,
+  context: Needs<'clock' | 'consumers' | 'offsets' | 'role'>,
+): Response {
+  const { consumers, offsets, role } = context
+  const registered = consumers.registered(queue.group)
+  const startsAtEnd = registered?.consumeFromWhere === FROM_LAST
+  if (created === undefined) {
+    const restored = startsAtEnd ? offsets.stale.startOffsetOf(queue.topic, queue.queueId) : -1
+    if (restored >= 0) return startAt(restored, queue, ticket, context)
+  } else if (startsAtEnd && registered.consumeType === 'CONSUME_PASSIVELY') {
+    return startAt(created, queue, ticket, context)
+  } else if (role.serving) offsets.creations.expectEndLookup(ticket.connectionId, queue, created)
+  return notFound(queue.topic, context)
+}
+
+function startAt(
+  first: number,
+  { topic, group, queueId }: GroupQueue,
+  { connectionId }: Ticket,
+  { clock, consumers, offsets, role }: Needs<'clock' | 'consumers' | 'offsets' | 'role'>,
+): Response {
+  // Another consumer may have committed while the query waited for the bucket.
+  const known = offsets.query(topic, group, queueId)
+  if (known >= 0) return offsetResponse(known)
+  const isMember = consumers.registered(group)?.members.has(connectionId) ?? false
+  if (isMember && role.serving) offsets.update(topic, group, queueId, first, clock.monotonicMs())
+  return offsetResponse(first)
+}
+
+export function offsetResponse(offset: number): Response {
+  return { code: ResponseCode.SUCCESS, ext: { offset: String(offset) } }
+}
+
+/** After "not found" a consumer starts at the end of the queue, and skips its backlog. */
+function notFound(topic: string, { role }: Needs<'role'>): Response {
+  if (!role.serving) throw mayLackOffsets(topic)
+  return NOT_FOUND
 }
 
 function mayLackOffsets(topic: string): RequestError {

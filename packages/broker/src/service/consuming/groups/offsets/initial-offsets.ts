@@ -6,7 +6,8 @@
  * new to this broker group, other brokers are queried for its consumer groups. The same holds for
  * a queue that becomes readable, whose stranded messages must arrive.
  * 2. A queue that never had a message, or whose first one is recent: at its first message.
- * 3. Any other queue: where the client chooses, usually at the end.
+ * 3. Any other queue: where the client chooses, usually at the end. For a consumer group that an
+ * operator has created, that is the end at its creation (`creation-offsets.ts`).
  *
  * An offset returned to a consumer is stored, so that it still applies after a pause.
  */

@@ -29,6 +29,7 @@ import type {
 import type { QueueView } from '../../../common/context/store-view.ts'
 import { isLiteQueue } from '../../../common/topics/lite-names.ts'
 import { AnnouncedResets } from './announced-resets.ts'
+import { CreationOffsets } from './creation-offsets.ts'
 import { MissedMessages } from './missed-messages.ts'
 import { StaleOffsets, type StaleOffsetsEnvironment } from './stale-offsets.ts'
 
@@ -86,6 +87,7 @@ export class ConsumerOffsets implements BrokerService {
   pinnedGroup: string | undefined
   readonly stale: StaleOffsets
   readonly missed: MissedMessages
+  readonly creations: CreationOffsets
   readonly announced: AnnouncedResets = new AnnouncedResets()
   readonly #state: StoredOffsets
   readonly #changes: StateChanges
@@ -113,6 +115,7 @@ export class ConsumerOffsets implements BrokerService {
   constructor(state: StoredOffsets, changes: StateChanges, environment: StaleOffsetsEnvironment) {
     this.stale = new StaleOffsets(environment, this)
     this.missed = new MissedMessages(environment.store, this)
+    this.creations = new CreationOffsets(environment)
     this.#state = state
     this.#changes = changes
     this.#role = environment.role
@@ -485,6 +488,10 @@ export class ConsumerOffsets implements BrokerService {
         this.#resets.set(topic, group, queueId, { topic, group, queueId, offset })
       }
     }
+  }
+
+  onClosed(connectionId: number): void {
+    this.creations.dropConnection(connectionId)
   }
 
   /** Discards unwritten offsets. */

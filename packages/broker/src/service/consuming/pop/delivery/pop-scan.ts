@@ -327,7 +327,7 @@ export class PopScan {
     if (this.#positions.isBlocked?.(pop, topic, queueId)) return
     let offset = known?.position?.next() ?? this.#positions.next(topic, pop.group, queueId)
     const { reads } = this.#context.store
-    if (offset < 0) offset = reads.blocking('first offset', () => this.#firstOffset(pop, queue))
+    if (offset < 0) offset = this.#firstOffset(pop, queue)
     if (offset === queue.maxOffset) return
     const limits = this.#limits(pop)
     if (this.#isCut || limits.maxMessages <= 0 || limits.maxBytes <= 0) {
@@ -434,21 +434,23 @@ export class PopScan {
     offsets.flushSoon(clock.monotonicMs())
   }
 
-  /** The initial offset of a consumer group that has never read this queue. */
-  #firstOffset({ group, topic, fromFirst }: PopRequest, queue: QueueView): number {
-    const isFromFirst =
-      fromFirst ||
-      queue.topic !== topic.topicName ||
-      beginsAtFirst(queue.topic, queue.queueId, this.#context)
-    const restored = this.#context.offsets.stale.startOffsetOf(queue.topic, queue.queueId)
-    const last = restored >= 0 ? restored : Math.max(0, queue.maxOffset - 1)
-    const derived = derivedStartOf(
-      { topic: queue.topic, group, queueId: queue.queueId },
-      this.#context,
-    )
-    const offset = derived ?? (isFromFirst ? queue.minOffset : last)
-    this.#startAt(queue.topic, group, queue.queueId, offset)
-    return offset
+  /** Stores the initial offset of a consumer group that has never read this queue. */
+  #firstOffset({ group, topic: { topicName }, fromFirst }: PopRequest, queue: QueueView): number {
+    const context = this.#context
+    const { offsets, store } = context
+    const { topic, queueId } = queue
+    const fixed = store.reads.blocking('first offset', () => {
+      const isFromFirst = fromFirst || topic !== topicName || beginsAtFirst(topic, queueId, context)
+      const first = isFromFirst ? queue.minOffset : undefined
+      return derivedStartOf({ topic, group, queueId }, context) ?? first
+    })
+    const known = fixed ?? offsets.creations.startIn(queue, group)
+    return store.reads.blocking('first offset', () => {
+      const restored = known ?? offsets.stale.startOffsetOf(topic, queueId)
+      const offset = restored >= 0 ? restored : Math.max(0, queue.maxOffset - 1)
+      this.#startAt(topic, group, queueId, offset)
+      return offset
+    })
   }
 
   /** Returns the next offset to read. With a window, the messages go there and not to the pop. */
