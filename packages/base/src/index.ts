@@ -118,7 +118,6 @@ export { makeDirectory } from './system/make-directory.ts'
 export { openFileLimit } from './system/open-file-limit.ts'
 export {
   errnoReader,
-  nodeWithoutSystemFunctions,
   type Signature,
   systemFunction,
 } from './system/system-function.ts'

@@ -36,14 +36,6 @@ export function systemFunction(name: string, signature: Signature): SystemFuncti
   }
 }
 
-/** The version of this Node.js, if it is too old for `systemFunction` and a newer one would help. */
-export function nodeWithoutSystemFunctions(
-  version: string = process.versions.node,
-): string | undefined {
-  const [major = 0, minor = 0] = version.split('.').map(Number)
-  return IS_LINUX && (major < 26 || (major === 26 && minor < 1)) ? version : undefined
-}
-
 /** Returns a function that reads this thread's `errno`, for use right after a failed call. */
 export function errnoReader(): (() => number) | undefined {
   const address = systemFunction('__errno_location', { arguments: [], return: 'pointer' })?.()

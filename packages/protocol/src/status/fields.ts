@@ -100,8 +100,6 @@ export const CONDITIONAL_FIELDS = {
   raftLeaderChangeAgesMs: 'counts',
   /** If the previous process did not stop cleanly: the first term whose leader this one has known. */
   raftTermAfterCrash: 'count',
-  /** On Linux: the version of a Node.js before 26.1. */
-  nodeWithoutSystemFunctions: 'text',
 
   // On a serving leader with witnesses.
   raftWitnesses: 'witnesses',

@@ -5,12 +5,7 @@
  * as 0.
  */
 
-import {
-  type DiskLevel,
-  nodeWithoutSystemFunctions,
-  releasedCause,
-  releaseText,
-} from '@ringledger/base'
+import { type DiskLevel, releasedCause, releaseText } from '@ringledger/base'
 import { copiesOf } from '@ringledger/engine/membership-steps'
 import { memberAt } from '@ringledger/engine/settings'
 import {
@@ -266,7 +261,6 @@ function identity(
     damagedEntries: damagedEntries(),
     consumptionPaused: context.settings.pauseConsumption || undefined,
     release: releaseText(),
-    nodeWithoutSystemFunctions: nodeWithoutSystemFunctions(),
     ...membership(context),
     ...degradations(role),
     ...siteState(context),
