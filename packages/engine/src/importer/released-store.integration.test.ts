@@ -1,4 +1,4 @@
-/** Stores that releases wrote after membership changes: see testdata/write-store.ts. */
+/** Stores that releases wrote after membership changes, with the programs in `testdata`. */
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
@@ -10,8 +10,8 @@ const SIZES = { segmentBytes: 64 * 1024, maxEntryBytes: 4096 }
 const TEXTS = Array.from({ length: 100 }, (_, n) => `entry ${n}`.padEnd(1000, '.'))
 const ID = /^[0-9a-f]{16}$/
 
-async function unpacked(t: TestContext, commit = '3057885'): Promise<Servers> {
-  const sample = join(import.meta.dirname, `../../testdata/store-${commit}.tar.gz`)
+async function unpacked(t: TestContext, name = 'store-3057885'): Promise<Servers> {
+  const sample = join(import.meta.dirname, `../../testdata/${name}.tar.gz`)
   const servers = await Servers.prepare(t, 1)
   execFileSync('tar', ['xzf', sample, '-C', servers.directory('.')])
   return servers
@@ -63,8 +63,30 @@ test('a group of 3057885 serves its whole log, and acquires an id that it keeps'
 })
 
 test('a store of format 3 serves its whole log, and takes new entries', async (t) => {
-  const servers = await unpacked(t, 'd207757')
+  const servers = await unpacked(t, 'store-d207757')
   const ledger = await servers.start('n0', { directory: servers.directory('alone'), ...SIZES })
   await ledger.append(Buffer.from('upgraded'))
   assert.deepEqual(await textsOf(ledger), [...TEXTS, 'upgraded'])
+})
+
+test('the replicas of format 4 keep their logs, and know which of them is the witness', async (t) => {
+  const servers = await unpacked(t, 'witness-29fb865')
+  const members = [0, 1, 2].map((n) => {
+    return { id: `n${n}`, address: `127.0.0.1:${19_410 + n}`, ...(n === 2 && { witness: true }) }
+  })
+  const common = {
+    rootDirectory: servers.directory('.'),
+    members,
+    segmentBytes: SIZES.segmentBytes,
+  }
+  for (const [selfId, count] of Object.entries({ n0: TEXTS.length, n1: 0, n2: TEXTS.length })) {
+    const config = { ...common, selfId, isWitness: selfId === 'n2' }
+    const { store, recovered } = openStore(config, new NodeDisk())
+    store.closeClean()
+    const { hardState, tail, damage, lost } = recovered
+    const voters = members.map((one) => ({ ...one, votes: true }))
+    assert.deepEqual(hardState.lists.committed.members, voters, selfId)
+    // That release wrote seven entries of its own first.
+    assert.deepEqual([tail.lastIndex + 1, damage, lost], [7 + count, [], undefined], selfId)
+  }
 })

@@ -316,25 +316,28 @@ test('the snapshot and the log of 0.5.0 open', async (t) => {
   assert.equal(await machine.propose(1), 10_001)
 })
 
-test('the log, the snapshot and the database of 0.6.0 open', async (t) => {
-  const { directory, log } = (await scene(t)).options
-  const sample = join(import.meta.dirname, '../../testdata/sqlite-50d6081c.tar.gz')
-  execFileSync('tar', ['xzf', sample, '-C', directory])
-  const path = join(directory, 'n0.sqlite')
-  const options = { directory, log, segmentBytes: 4096, minimumFreeBytes: 1 }
-  const run = async (work) => {
-    const database = new Database(path)
-    const { mock } = t.mock.method(database, 'restoreStream')
-    const machine = await openStateMachine({ ...options, forwardProposals: true }, database)
-    await work?.(machine)
-    const { version } = await machine.read(() => database.get('count'))
-    await machine.close()
-    database.close()
-    return { version, restores: mock.callCount() }
-  }
-  assert.deepEqual(await run(), { version: 100, restores: 0 })
-  const put = (machine) => machine.propose([{ key: 'count', value: '' }])
-  assert.deepEqual(await run(put), { version: 101, restores: 0 })
-  rmSync(path)
-  assert.deepEqual(await run(), { version: 101, restores: 1 })
-})
+// The second has a `ringledger-state-id`.
+for (const release of ['50d6081c', '049c6466']) {
+  test(`the log, the snapshot and the database of ${release} open`, async (t) => {
+    const { directory, log } = (await scene(t)).options
+    const sample = join(import.meta.dirname, `../../testdata/sqlite-${release}.tar.gz`)
+    execFileSync('tar', ['xzf', sample, '-C', directory])
+    const path = join(directory, 'n0.sqlite')
+    const options = { directory, log, segmentBytes: 4096, minimumFreeBytes: 1 }
+    const run = async (work) => {
+      const database = new Database(path)
+      const { mock } = t.mock.method(database, 'restoreStream')
+      const machine = await openStateMachine({ ...options, forwardProposals: true }, database)
+      await work?.(machine)
+      const { version } = await machine.read(() => database.get('count'))
+      await machine.close()
+      database.close()
+      return { version, restores: mock.callCount() }
+    }
+    assert.deepEqual(await run(), { version: 100, restores: 0 })
+    const put = (machine) => machine.propose([{ key: 'count', value: '' }])
+    assert.deepEqual(await run(put), { version: 101, restores: 0 })
+    rmSync(path)
+    assert.deepEqual(await run(), { version: 101, restores: 1 })
+  })
+}

@@ -151,3 +151,11 @@ test('a rollback rejects a disk on which Apache would confuse two topics', () =>
   append('orders')
   assert.throws(() => append('Orders'), /does not distinguish "[Oo]rders" from "[Oo]rders"; Apache/)
 })
+
+test('a hashed directory is named and marked as 0.5.0 has stored it', () => {
+  const disk = diskOf('windows')
+  run(disk, worldWith(['a|b']))
+  const directory = `${QUEUES}/ringledger.hashed/0eab8a0a3380abf4c7d1fb0b43b66aaf`
+  assert.equal(Buffer.from(disk.content(`${directory}/ringledger-name`)).toString(), 'a|b')
+  assert.ok(disk.exists(`${directory}/0/${'0'.repeat(20)}`))
+})
