@@ -7,12 +7,13 @@
  * the derived files, and one before a kill, which has to be recovered from the log.
  */
 import { execFileSync, spawnSync } from 'node:child_process'
-import { mkdirSync, mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempDisposableSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { RequestCode } from '@ringledger/protocol'
-import { Cluster } from '../../harness/cluster.ts'
+import { Cluster, STEADY_LEADER } from '../../harness/cluster.ts'
 import { eventually } from '../../harness/eventually.ts'
+import { mqadminAt } from '../../harness/mqadmin.ts'
 import { runtimeInfo } from '../../harness/name-server.ts'
 import { releasedCheckout } from '../../harness/released.ts'
 import { ROOT } from '../../support/run-command.ts'
@@ -36,6 +37,7 @@ const USERS = {
 }
 const EAGER_RETENTION = {
   fileReservedTime: '0',
+  cleanFileForciblyEnable: 'true',
   deleteWhen: Array.from({ length: 24 }, (_, hour) => `${hour}`.padStart(2, '0')).join(';'),
   cleanResourceInterval: '200',
 }
@@ -61,6 +63,18 @@ async function fillUntilTrimmed(session: Session): Promise<void> {
     return Number(first.ext.offset) > 0 || undefined
   }
   await eventually(isTrimmed, { what: 'retention', pauseMs: 1_000 })
+}
+
+/** A roster is written only for followers. The visit also leaves a stored membership. */
+async function writeRoster(cluster: Cluster, session: Session): Promise<void> {
+  const place = ['-i', 'n1', '-m', cluster.peerAddressOf('n1')]
+  await Promise.all([cluster.boot('n1'), mqadminAt(cluster, ['addMember', ...place], ADMIN)])
+  await session.subscribe('Shop', 'Orders')
+  const segments = join(cluster.storeOf(ID), `dledger-${ID}`, 'data')
+  const hasRoster = (name: string) => readFileSync(join(segments, name)).includes('"roster"')
+  await eventually(async () => readdirSync(segments).find(hasRoster), { what: 'a roster' })
+  await mqadminAt(cluster, ['removeMember', '-i', 'n1'], ADMIN)
+  await cluster.kill('n1', 'SIGKILL')
 }
 
 async function awaitBackup(address: string): Promise<void> {
@@ -94,6 +108,7 @@ async function write(cluster: Cluster, has: Features) {
   await scenario.writePart('stopped')
   await scenario.commitOffsets()
   await restart()
+  if (has.rosters) await writeRoster(cluster, scenario.session)
   await scenario.writePart('killed')
   const served = await servedAt(address, has.users)
   if (has.bucket) await awaitBackup(address)
@@ -110,8 +125,9 @@ async function record(commit: string): Promise<void> {
   const bucket = has.bucket && { ...bucketSettings(sample.path), backupIntervalMs: '500' }
   const cluster = await Cluster.start({
     nodes: 1,
+    joining: 1,
     checkout: () => checkout,
-    settings: { ...settings, ...EAGER_RETENTION, ...bucket },
+    settings: { ...settings, ...STEADY_LEADER, ...EAGER_RETENTION, ...bucket },
   })
   try {
     const manifest = { ...(await write(cluster, has)), settings, recordedAtMs: Date.now() }

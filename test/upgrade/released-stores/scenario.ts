@@ -15,6 +15,7 @@ export const FIRST_RELEASES = {
   bucket: 'd207757',
   keyOrder: '04c58a48',
   lanes: '50d6081c',
+  rosters: '50d6081c',
   sqsQueues: '049c6466',
 }
 export type Features = Record<keyof typeof FIRST_RELEASES, boolean>
@@ -156,9 +157,7 @@ export class Scenario {
     const group = await this.#group(`Canary-${part}`, { attributes: { '+lane.property': 'lane' } })
     const lane = `${group}--gray`
     await this.session.send(topic, 'before-the-lane', { lane: 'gray' })
-    const subscriptionDataSet = [{ topic, subString: '*' }]
-    const consumerDataSet = [{ groupName: lane, messageModel: 'CLUSTERING', subscriptionDataSet }]
-    await this.session.post(RequestCode.HEART_BEAT, { clientID: 'canary', consumerDataSet })
+    await this.session.subscribe(lane, topic)
     let count = 0
     const isOpen = async () => {
       await this.session.send(topic, `marked-${count++}`, { lane: 'gray' })

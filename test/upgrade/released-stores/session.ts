@@ -96,6 +96,12 @@ export class Session implements Disposable {
     await this.ask({ code: RequestCode.END_TRANSACTION, ext })
   }
 
+  async subscribe(groupName: string, topic: string): Promise<void> {
+    const subscriptionDataSet = [{ topic, subString: '*' }]
+    const consumerDataSet = [{ groupName, messageModel: 'CLUSTERING', subscriptionDataSet }]
+    await this.post(RequestCode.HEART_BEAT, { clientID: 'consumer', consumerDataSet })
+  }
+
   /** The bodies in the first queue that a consumer group gets. */
   async pull(group: string, topic: string): Promise<string[]> {
     const bodies: string[] = []
