@@ -44,7 +44,6 @@ const CHAINS: Readonly<Record<string, readonly string[]>> = {
   [`${SERVICE}/storage`]: ['migration repair retention tier'],
   [`${SERVICE}/consuming`]: [
     'steering > admin timeline lite > derived > pop > pull > scan backlog > groups > filters',
-    'failover-alias > pull groups',
     'locks > groups',
   ],
   [`${SERVICE}/consuming/pop`]: ['redelivery > delivery > order > records > model'],

@@ -34,11 +34,10 @@ export const RELAYS: readonly Server[] = [
 const RELAY_UNIT = join(ROOT, 'deploy/systemd/relay/ringledger-relay.service')
 
 /** What provides the group address. */
-export type Front = 'keepalived' | 'haproxy' | 'local-relays' | 'balanced-relays'
+export type Front = 'keepalived' | 'haproxy' | 'balanced-relays'
 const FRONT_OPTIONS: Readonly<Record<Front, readonly string[]>> = {
   keepalived: ['--floating-ip', GROUP_HOST],
   haproxy: ['--load-balancer', GROUP_HOST],
-  'local-relays': ['--relay', '127.0.0.1'],
   'balanced-relays': [
     '--load-balancer',
     GROUP_HOST,
@@ -82,10 +81,6 @@ export class Deployment {
     )
     await Promise.all(names.map((name) => deployment.startBroker(name)))
     if (front === 'keepalived') for (const name of names) deployment.#startKeepalived(name)
-    if (front === 'local-relays') {
-      // One broker host shows that a relay and a replica can share it.
-      await Promise.all([CLIENT.name, 'n0'].map((name) => deployment.startRelay(name)))
-    }
     if (front === 'balanced-relays') {
       for (const { name, address } of RELAYS) deployment.network.join(name, address)
       await Promise.all(RELAYS.map(({ name }) => deployment.startRelay(name)))
@@ -273,7 +268,7 @@ export class Deployment {
 
   async #isFronted(leader: Server): Promise<boolean> {
     // A relay holds requests until it has found the leader.
-    if (this.#front?.endsWith('-relays')) return true
+    if (this.#front === 'balanced-relays') return true
     for (const [at, server] of this.servers.entries()) {
       if (server.name === WITNESS) continue
       const isLeader = server === leader

@@ -14,20 +14,16 @@ const SOME = 'more 200'
 /** The senders of a load. */
 const IN_FLIGHT = 8
 
-for (const [front, host, relays] of [
-  ['local-relays', '127.0.0.1', [CLIENT]],
-  ['balanced-relays', GROUP_HOST, RELAYS],
-] as const) {
-  test(`with ${front}, sends resume after a relay or the leader dies, from the client's address`, {
+test("with balanced relays, sends resume after a relay or the leader dies, from the client's address", {
     skip: noNamespaces() || missingTools('haproxy', 'curl'),
   }, async (context) => {
-    const deployment = await Deployment.start(context, front)
+    const deployment = await Deployment.start(context, 'balanced-relays')
     await deployment.createTopic(TOPIC)
     const load = deployment.client(context, CLIENT.name, 'patient', NAME_SERVERS, TOPIC)
-    assert.deepEqual(await load.request(), { master: `${host}:10901` })
+    assert.deepEqual(await load.request(), { master: `${GROUP_HOST}:10901` })
     await load.request(SOME)
 
-    for (const { name } of relays) {
+    for (const { name } of RELAYS) {
       await deployment.killRelay(name)
       await deployment.startRelay(name)
       await load.request(SOME)
@@ -41,5 +37,4 @@ for (const [front, host, relays] of [
     assert.ok(repeated <= IN_FLIGHT, `${repeated} repeats, but only the sends in flight may be`)
     assert.deepEqual(audit, { ...NOTHING_WRONG, repeated })
     assert.deepEqual(bornHosts, [CLIENT.address])
-  })
-}
+})

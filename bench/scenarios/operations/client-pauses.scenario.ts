@@ -59,7 +59,6 @@ export const scenario: Scenario = {
     'watch-seconds': '12',
     'pause-ms': '20',
     relay: 'false',
-    alias: 'false',
     'two-groups': 'false',
     'group-address': 'true',
     orderly: 'false',
@@ -386,8 +385,7 @@ async function run(context: Context): Promise<void> {
   if (unknown !== undefined) throw new Error(`there is no client ${unknown}`)
   const together = parameters.together === 'true' ? TOGETHER : []
   const options = { nodes: 3, settings, ...groupAddressOf(parameters) } as const
-  const nameServerSettings = { standInEnable: String(parameters.alias) }
-  const cluster = await Cluster.start({ ...options, together, nameServerSettings })
+  const cluster = await Cluster.start({ ...options, together })
   const groups = [cluster.name, ...together]
   const table = new PauseTable(context)
   let other: Cluster | undefined

@@ -46,9 +46,13 @@ test('changes by mqadmin go to the file that the next start reads', (context) =>
   assert.match(warnings[0]!, /namesrv.conf:2: "serverWorkerThreads" is a RocketMQ setting/)
 })
 
-test('a file with the failover alias keeps it', (context) => {
-  const path = fileWith(context, 'listenPort=9876\nstandInEnable=true\n')
-  assert.equal(loadNameServerConfig(path, {}, environment).options.settings.standInEnable, true)
+test('the key of the failover alias is ignored with a warning', (context) => {
+  for (const value of ['true', 'false']) {
+    const path = fileWith(context, `listenPort=9876\nstandInEnable=${value}\n`)
+    const { options, warnings } = loadNameServerConfig(path, {}, environment)
+    assert.deepEqual(options.settings, defaultValues(liveSchema))
+    assert.match(warnings.join(), /namesrv.conf:2: "standInEnable" has no effect/)
+  }
 })
 
 test('what is unknown or malformed is rejected', (context) => {

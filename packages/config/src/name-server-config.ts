@@ -46,6 +46,8 @@ type NameServerKeys = SettingValues<typeof schema>
 export const nameServerSchema: object = schema
 
 const OUR_KEYS: ReadonlySet<string> = new Set(Object.keys(schema))
+/** Turning the failover alias of 0.7.0 off left this key in namesrv.conf. */
+const ALIAS_KEY = 'standInEnable'
 
 /**
  * Reads the file at `path`, or uses the defaults without one. `overrides`, from the command line,
@@ -65,7 +67,12 @@ export function loadNameServerConfig(
   checkJavaOptions(environment.variables, remarks)
   const entries = withoutUnsupportedFeatures(source.entries, remarks, OUR_KEYS)
   const tls = readTlsSettings(entries, environment.variables, remarks)
-  const others = entries.filter(({ key }) => !isTlsKey(key))
+  for (const { key, line } of entries) {
+    if (key !== ALIAS_KEY) continue
+    const message = `"${key}" has no effect; remove it, and see docs/operate/failover.md`
+    remarks.warnings.push({ line, message })
+  }
+  const others = entries.filter(({ key }) => !isTlsKey(key) && key !== ALIAS_KEY)
   const read = readSettings(schema, others, NAME_SERVER_KEYS)
   pushAll(remarks.problems, read.problems)
   pushAll(remarks.warnings, read.warnings)

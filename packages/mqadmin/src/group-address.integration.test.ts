@@ -45,7 +45,7 @@ test("sendMessage and doctor take the clients' path, and clusterList shows it", 
   const waited = await cluster.run('doctor', '--wait', '0')
   assert.equal(waited.code, 1)
   assert.match(waited.out, /group address .* does not reach a .*nothing is listening there/)
-  assert.match(waited.out, /start ringledger relay on this one, with -b a --listen 127/)
+  assert.match(waited.out, /check that its load balancer, relay/)
 })
 
 test('queryMsgById asks the replicas behind the group address in an id', async (t) => {

@@ -234,7 +234,7 @@ describe('captured requests', () => {
 
 const MACHINE_KEYS = new Set(['configStorePath', 'bindAddress', 'listenPort', 'configBlackList'])
 /** Settings that only RingLedger has. */
-const OWN_KEYS = new Set(['logLevel', 'standInEnable'])
+const OWN_KEYS = new Set(['logLevel'])
 
 function configs(topics: string[]): Record<string, object> {
   return Object.fromEntries(topics.map((topicName) => [topicName, { ...TOPIC, topicName }]))

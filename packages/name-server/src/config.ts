@@ -41,10 +41,6 @@ class LiveSchema {
     false,
     'While a broker group has no master and allows an acting master, report its smallest broker id as 0.',
   )
-  readonly standInEnable: Setting<boolean> = flag(
-    false,
-    'Deprecated: list a follower under a failover alias in the routes of Java and Go producers, and null addresses in those of Java consumers. It has side effects (docs/operate/failover-alternatives.md). RingLedger only.',
-  )
   readonly enableAllTopicList: Setting<boolean> = flag(
     true,
     'Serve requests for the list of all topics.',
@@ -103,7 +99,7 @@ export const startSchema: StartSchema = new StartSchema()
 /** Settings that may change while the server runs, under RocketMQ's own key names. */
 export type NameServerSettings = SettingValues<LiveSchema>
 
-/** Keys of RocketMQ's name server that are accepted, stored and shown, but have no effect here. */
+/** Keys that are accepted, stored and shown, but have no effect here. */
 export const NAME_SERVER_IGNORED_KEYS: readonly string[] = [
   'clientRequestThreadPoolNums',
   'clientRequestThreadPoolQueueCapacity',
@@ -125,6 +121,7 @@ export const NAME_SERVER_IGNORED_KEYS: readonly string[] = [
   'serverSocketSndBufSize',
   'serverWorkerThreads',
   'shutdownWaitTimeSeconds',
+  'standInEnable',
   'unRegisterBrokerQueueCapacity',
   'useEpollNativeSelector',
   'writeBufferHighWaterMark',

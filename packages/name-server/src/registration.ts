@@ -58,8 +58,6 @@ export interface Registration {
   readonly zoneName: string | undefined
   /** `dLegerSelfId`; only RingLedger's brokers send it. */
   readonly selfId: string | undefined
-  /** The replica also accepts sends as a follower, as RingLedger's brokers do. */
-  readonly takesSends: boolean
   /** Absent: the broker does not know group addresses. */
   readonly replica?: ReplicaRouting
   /** Absent for Apache's brokers. */
@@ -117,7 +115,6 @@ export function readRegistration(request: RemotingCommand): Registration {
     enableActingMaster:
       ext.enableActingMaster === undefined ? undefined : extBool(ext, 'enableActingMaster'),
     zoneName: zoneName === '' ? undefined : zoneName,
-    takesSends: extBool(ext, 'followersTakeSends', false),
     selfId: SELF_ID.test(ext.dLegerSelfId ?? '') ? ext.dLegerSelfId : undefined,
     ...(ext.followerId !== undefined && { replica: readReplica(ext) }),
     ...((ext.groupId || ext.siteName) && { origin: readOrigin(ext) }),

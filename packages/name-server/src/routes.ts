@@ -35,7 +35,6 @@ interface LiveBroker {
   timeoutMs: number
   dataVersion: DataVersion
   haServerAddr: string
-  takesSends: boolean
   replica: ReplicaRouting | undefined
   origin: ReplicaOrigin | undefined
   connectionId: number
@@ -292,7 +291,6 @@ export class Routes {
       timeoutMs: registration.timeoutMs,
       dataVersion: registration.dataVersion,
       haServerAddr: registration.haServerAddr,
-      takesSends: registration.takesSends,
       replica: registration.replica,
       origin: registration.origin,
       connectionId,
@@ -454,22 +452,6 @@ export class Routes {
 
   dataVersionOf(brokerName: string, brokerAddr: string): DataVersion | undefined {
     return this.#live.get(liveKey(brokerName, brokerAddr))?.dataVersion
-  }
-
-  /**
-   * A follower that forwards sends to its leader, or the leader if there is no such follower.
-   * Undefined: the replicas of this broker group do not forward sends.
-   */
-  sendForwarder(brokerName: string): string | undefined {
-    const { addresses } = this.#brokers.get(brokerName) ?? { addresses: new Map<number, string>() }
-    const takers = [...addresses]
-      .filter(([, address]) => {
-        const live = this.#live.get(liveKey(brokerName, address))
-        return live?.takesSends && !live.replica?.isLeaderless && !live.origin?.standby
-      })
-      .sort(([left], [right]) => left - right)
-    const [, address] = takers.find(([id]) => id !== MASTER_ID) ?? takers[0] ?? []
-    return address
   }
 
   /**

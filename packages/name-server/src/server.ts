@@ -48,7 +48,6 @@ import {
   type NameServerSettings,
   startSchema,
 } from './config.ts'
-import { ClientClassifier } from './failover-alias/client-classifier.ts'
 import type { HandlerContext, Reply } from './handlers/handler.ts'
 import { handlers } from './handlers/index.ts'
 import { OWN_LANGUAGE } from './handlers/topics.ts'
@@ -125,7 +124,6 @@ class NameServer implements RunningNameServer {
   readonly #listener: RemotingListener
   readonly #connections = new Map<number, Connection>()
   readonly #waitingRoutes: WaitingRoutes
-  readonly #classifier: ClientClassifier
   readonly #onRegistered: (() => void) | undefined
   readonly #onMissingTopic: NameServerOptions['onMissingTopic']
   /** For lines that any client can cause. */
@@ -169,7 +167,6 @@ class NameServer implements RunningNameServer {
         usageOf('nameServerKvCharacters', kv.characters),
       ],
     }
-    this.#classifier = new ClientClassifier(this.#timers)
     this.#waitingRoutes = new WaitingRoutes(this.#timers, this.#context)
     this.#listener = new RemotingListener(
       {
@@ -189,20 +186,12 @@ class NameServer implements RunningNameServer {
     await this.#listener.listen()
     this.#armScan()
     this.#log('name server is listening', 'namesrv.listening', { port: this.port })
-    if (this.#context.settings.current.standInEnable) {
-      this.#log(
-        'standInEnable=true is deprecated; see docs/operate/failover-alternatives.md',
-        'config.warning',
-        { key: 'standInEnable' },
-      )
-    }
   }
 
   async close(): Promise<void> {
     this.#closing = true
     this.#cancelScan()
     this.#waitingRoutes.close()
-    this.#classifier.close()
     await this.#listener.close()
     this.#lines.close()
   }
@@ -229,7 +218,6 @@ class NameServer implements RunningNameServer {
   #onClose(connection: Connection): void {
     this.#connections.delete(connection.id)
     this.#waitingRoutes.onClosed(connection.id)
-    this.#classifier.onClosed(connection.id)
     if (this.#closing) return
     for (const { brokerName, brokerAddr } of this.#context.routes.connectionClosed(connection.id)) {
       this.#log('broker disconnected', 'namesrv.broker_disconnected', { brokerName, brokerAddr })
@@ -256,11 +244,7 @@ class NameServer implements RunningNameServer {
       connection.close('malformed frame')
       return
     }
-    if (isResponse(request)) {
-      this.#classifier.onResponse(connection.id, request)
-      return
-    }
-    this.#classifier.onRequest(connection.id, request.code)
+    if (isResponse(request)) return
     const receivedMs = this.#debug.isOn ? this.#context.clock.monotonicMs() : undefined
     if (request.code === RequestCode.GET_ROUTEINFO_BY_TOPIC) {
       // The frame's buffer is reused before a delayed response is sent.
@@ -281,17 +265,12 @@ class NameServer implements RunningNameServer {
         connection.fail(error)
       }
     }
-    const classifyAndReply = (): void => {
-      const { standInEnable } = this.#context.settings.current
-      if (!standInEnable || !this.#classifier.ask(connection, request, reply)) reply()
-    }
     const creation = this.#creationFor(request)
     if (creation !== undefined) {
       void creation
-        .then(() => this.#connections.has(connection.id) && classifyAndReply())
+        .then(() => this.#connections.has(connection.id) && reply())
         .catch((error) => connection.fail(error))
-    } else if (!this.#waitingRoutes.hold(connection.id, request.ext.topic, classifyAndReply))
-      classifyAndReply()
+    } else if (!this.#waitingRoutes.hold(connection.id, request.ext.topic, reply)) reply()
   }
 
   #creationFor({ ext: { topic }, language }: RemotingCommand): Promise<void> | undefined {
@@ -327,11 +306,7 @@ class NameServer implements RunningNameServer {
     const rejection = signatureProblem(request, this.#context.users)
     if (rejection !== undefined) return this.#reject(request.code, remoteAddress, rejection)
     try {
-      return handler(request, this.#context, {
-        connectionId,
-        remoteAddress,
-        classifier: this.#classifier,
-      })
+      return handler(request, this.#context, { connectionId, remoteAddress })
     } catch (error) {
       const fields = { client: remoteAddress }
       if (error instanceof LedgerError)

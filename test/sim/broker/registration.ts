@@ -80,10 +80,7 @@ export class Registration {
       // Only runs with configuration files give their name servers users.
       ...(settings.configFile && { credentials }),
       onSuperseded,
-      takesSends: settings.followersTakeSends,
       periodMs: settings.registerNameServerPeriod,
-      // All name servers of a run have the same settings.
-      onStandIns: (_nameServer, areGiven) => tell({ kind: 'standIns', areGiven }),
       onReachability: () => onUnregistered(this.#registrar.isUnregistered),
       log: () => {},
       ...(groupAddress && { groupAddress, followerId: followerBrokerId(this.#selfId) }),

@@ -7,7 +7,7 @@ import type { LogSink } from '@ringledger/base'
 import { formatHostPort, type Succession } from '@ringledger/base'
 import type { ReplicaView } from '@ringledger/engine/internal'
 import { SUCCESSOR_FIRST_MS } from '@ringledger/network'
-import { followerBrokerId, isAlone, isPlain, type NodeSettings } from '@ringledger/settings'
+import { followerBrokerId, isPlain, type NodeSettings } from '@ringledger/settings'
 import type { Registration } from '@ringledger/store/state'
 import type { BrokerCommand, BrokerNote } from '../shared/wiring.ts'
 import type { NodeState } from './node-state.ts'
@@ -46,7 +46,6 @@ export class BrokerRegistration {
     this.#dependencies = dependencies
     this.#followerId = followerBrokerId(settings.dLegerSelfId)
     this.#storeHost = new StoreHostChoice(settings, log)
-    const withAlias = new Set<string>()
     this.registrar = new Registrar({
       nameServers: settings.nameServers,
       clusterName: settings.brokerClusterName,
@@ -61,7 +60,6 @@ export class BrokerRegistration {
       zoneName: settings.zoneName,
       siteName: settings.siteName,
       onSuperseded: dependencies.onSuperseded,
-      takesSends: !isAlone(settings) && settings.followersTakeSends,
       credentials: settings.access?.innerCredentials,
       tls: settings.tls?.client,
       periodMs: settings.registerNameServerPeriod,
@@ -69,11 +67,6 @@ export class BrokerRegistration {
         ? { maxTopicsPerRequest: settings.splitRegistrationSize }
         : {}),
       onOrderTopics: (topics) => tellBroker({ kind: 'orderTopics', topics }),
-      onStandIns: (nameServer, areGiven) => {
-        if (areGiven) withAlias.add(nameServer)
-        else withAlias.delete(nameServer)
-        tellBroker({ kind: 'standIns', areGiven: withAlias.size > 0 })
-      },
       log,
     })
   }

@@ -160,7 +160,7 @@ export class ClusterView {
     // A removed replica finds its leader by this topic. The group address may lead back to itself.
     const own = topic === brokerName && { asRegistered: true }
     const ext = { topic, acceptStandardJsonOnly: true, absentBeside: brokerName, ...own }
-    // Routes for Java and Go clients may have a failover alias, which is no broker group.
+    // Only the language OTHER gets the field `groupAddress`.
     const code = RequestCode.GET_ROUTEINFO_BY_TOPIC
     const response = await this.#request(client, { code, ext, language: 'OTHER' })
     const absent = parseAbsentBrokers(response.ext.absentBrokers)

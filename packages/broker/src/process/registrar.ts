@@ -43,8 +43,6 @@ export interface RegistrarOptions extends RegisteredAddresses {
   supersedes?: readonly Succession[]
   /** A name server has rejected the group id with this claim, whose proof is not verified. */
   onSuperseded?(succession: Succession): void
-  /** The replica forwards sends while it is a follower. */
-  takesSends?: boolean
   /** A name server with authentication accepts only signed registrations. */
   credentials?: Credentials | undefined
   periodMs: number
@@ -56,8 +54,6 @@ export interface RegistrarOptions extends RegisteredAddresses {
   tls?: TlsClientSettings | undefined
   /** A name server lists these topics as ordered. */
   onOrderTopics?(topics: readonly string[]): void
-  /** Whether a name server lists the failover alias. */
-  onStandIns?(nameServer: string, areGiven: boolean): void
   log: LogSink
 }
 
@@ -228,7 +224,6 @@ class NameServerLink {
         this.#options.onSuperseded?.(claim)
       if (response.code !== 0) throw new Error(`code ${response.code} ${response.remark ?? ''}`)
       this.#reportSplit(response.ext.splitBrain === 'true')
-      this.#options.onStandIns?.(this.#address, response.ext.standIns === 'true')
       this.#isPlainServer = response.ext.replicaRouting !== 'true'
       const isUnused = !this.#options.groupAddress || response.ext.groupAddressUnused === 'true'
       this.#options.onRegistered?.(!isUnused)
@@ -399,13 +394,6 @@ export class Registrar {
     for (const link of this.#links) link.registerTopics(registration, topics)
   }
 
-  /** Updates whether the replica forwards sends, which depends on the membership. */
-  takeSends(takesSends: boolean): void {
-    if (this.#options.takesSends === takesSends) return
-    this.#options.takesSends = takesSends
-    this.repeat()
-  }
-
   /** Empty: routes are to name the leader's own address. */
   useGroupAddress(groupAddress: string): void {
     this.#options.groupAddress = groupAddress
@@ -494,7 +482,6 @@ function registerCommand(
       ...(options.zoneName === undefined ? {} : { __ZONE_NAME: options.zoneName }),
       // RocketMQ's name servers ignore it; ours identify the replica by it.
       ...(options.selfId === undefined ? {} : { dLegerSelfId: options.selfId }),
-      ...(options.takesSends === true ? { followersTakeSends: 'true' } : {}),
       ...replicaFields(options),
       ...originFields(options),
       ...(hasAllTopics && { hasAllTopics: 'true' }),

@@ -31,7 +31,6 @@ import { DelayedRetries } from './consuming/backlog/delayed-retries.ts'
 import { ExpiredPops } from './consuming/backlog/expired-pops.ts'
 import { LaneKeeper } from './consuming/derived/lane-keeper.ts'
 import { BroadcastReaders } from './consuming/derived/readers.ts'
-import { FailoverAlias } from './consuming/failover-alias/failover-alias.ts'
 import { GroupExpiry } from './consuming/groups/group-expiry.ts'
 import { RetryTopics } from './consuming/groups/members/retry-topics.ts'
 import { RosterLog } from './consuming/groups/members/roster-log.ts'
@@ -75,7 +74,6 @@ export interface BrokerServices extends OpenWork {
   readonly preparedRequests: PreparedRequests
   readonly sliced: SlicedRequests
   readonly orderTopics: OrderTopics
-  readonly failoverAlias: FailoverAlias
   readonly backup: ContinuousBackup
   readonly history: HistoryKeeper
   readonly repair: EntryRepair
@@ -94,7 +92,6 @@ export function brokerServices(context: WholeContext, report: BrokerReport): Bro
   const schedule = new PerTerm(() => new DelaySchedule(context), context.settings)
   const delayedRetries = new DelayedRetries(context)
   const orderTopics = new OrderTopics(context)
-  const failoverAlias = new FailoverAlias(context)
   const bucket = bucketServices(context, report, sliced)
   const prepared = new PreparedRequests(context)
   const all = [
@@ -118,7 +115,6 @@ export function brokerServices(context: WholeContext, report: BrokerReport): Bro
     grpc,
     forwardingTarget,
     new RouteChange(context, forwardingTarget),
-    failoverAlias,
     initialOffsets,
     readers,
     sqsQueues,
@@ -148,7 +144,7 @@ export function brokerServices(context: WholeContext, report: BrokerReport): Bro
     context.topics,
   ]
   const openWork = { ...bucket, grpc, pop, readers, transactions, delayedRetries }
-  return { ...openWork, all, preparedRequests: prepared, sliced, orderTopics, failoverAlias }
+  return { ...openWork, all, preparedRequests: prepared, sliced, orderTopics }
 }
 
 /** The first two wake the long polls of pops as well. */

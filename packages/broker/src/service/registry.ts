@@ -56,6 +56,5 @@ export function requestHandlers(services: BrokerServices): ReadonlyMap<number, H
       context.store.reads.blocking('administration', () => handler(request, context)),
     )
   }
-  services.failoverAlias.filterQueries(all)
   return all
 }

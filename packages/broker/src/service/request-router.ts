@@ -25,7 +25,6 @@ import {
 } from '../shared/leader-requests.ts'
 import type { PreparedCall } from '../shared/pop/prepared-calls.ts'
 import type { ClientCommand } from './access/access-gate.ts'
-import { forwardedFrom } from './access/client-host.ts'
 import type { PreparedRequests, Proof } from './access/prepared-requests.ts'
 import { afterReads } from './common/context/after-reads.ts'
 import { clientRoleOf, topicIn } from './common/context/client-subject.ts'
@@ -180,7 +179,6 @@ export class RequestRouter {
       ext,
       body,
       isForwarded: wasForwarded(command),
-      forwardedFrom: forwardedFrom(command),
       callSigner: undefined,
       caller: undefined,
       timeoutMs: ticket.isFromRecord ? prepared?.call.timeMs : undefined,

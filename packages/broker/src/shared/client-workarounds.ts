@@ -1,6 +1,6 @@
 /**
  * The defects and limits of clients that the broker makes up for. New workarounds belong in this
- * table. Pulls, drains, the failover alias and the name server test for Java or Go themselves,
+ * table. Pulls, drains and the name server test for Java or Go themselves,
  * and the relay needs `takesFailureForSuccess` of the protocol package.
  */
 

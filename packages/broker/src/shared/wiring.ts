@@ -312,8 +312,6 @@ export type BrokerCommand =
   | { kind: 'metrics'; maxSeries: number }
   /** A name server lists these topics as ordered. */
   | { kind: 'orderTopics'; topics: readonly string[] }
-  /** Whether any name server lists the failover alias. */
-  | { kind: 'standIns'; areGiven: boolean }
   /** This replica has been without a leader for longer than an election takes. */
   | { kind: 'leaderless'; isLeaderless: boolean }
   | ThreadResponse

@@ -96,7 +96,6 @@ function enter(registration: Registration, context: HandlerContext, requester: R
     registration.replica !== undefined,
   )
   const ext = { ...reply.ext }
-  if (context.settings.current.standInEnable) ext.standIns = 'true'
   const broker = context.routes.brokers.get(brokerName)
   if (registration.replica?.groupAddress && broker && !context.routes.groupAddressOf(broker)) {
     ext.groupAddressUnused = 'true'

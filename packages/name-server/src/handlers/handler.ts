@@ -5,7 +5,6 @@
 
 import type { Clock, EventLog, LimitUsage } from '@ringledger/base'
 import type { Credentials, RemotingCommand } from '@ringledger/protocol'
-import type { ClientClassifier } from '../failover-alias/client-classifier.ts'
 import type { KnownBrokers } from '../known-brokers.ts'
 import type { KvConfig } from '../kv.ts'
 import type { Routes } from '../routes.ts'
@@ -31,7 +30,6 @@ export interface HandlerContext {
 export interface Requester {
   readonly connectionId: number
   readonly remoteAddress: string
-  readonly classifier: Pick<ClientClassifier, 'isTool' | 'consumes' | 'onRoute' | 'brokerNamesOf'>
 }
 
 export interface Reply {

@@ -15,7 +15,6 @@ import {
   TopicSysFlag,
   textMember,
 } from '@ringledger/protocol'
-import { failoverAliasRoute, routeForClients } from '../failover-alias/alias-routes.ts'
 import { requireName } from '../fields.ts'
 import { ORDER_TOPIC_NAMESPACE } from '../kv.ts'
 import { isTopicName } from '../names.ts'
@@ -39,7 +38,7 @@ const MAX_BROKERS = 10_000
 const MAX_SHOWN_TOPIC_LENGTH = 255
 
 /** 105 GET_ROUTEINFO_BY_TOPIC */
-export const routeByTopic: Handler = (request, context, requester) => {
+export const routeByTopic: Handler = (request, context) => {
   const topic = requireExt(request.ext, 'topic')
   const settings = context.settings.current
   const upForMs = context.clock.monotonicMs() - context.startedMs
@@ -48,7 +47,7 @@ export const routeByTopic: Handler = (request, context, requester) => {
   }
   const zoned = extBool(request.ext, '__ZONE_MODE', false)
   const orderTopicConf = context.kv.get(ORDER_TOPIC_NAMESPACE, topic)
-  const known = routeOf(context.routes, topic, {
+  const route = routeOf(context.routes, topic, {
     supportActingMaster: settings.supportActingMaster,
     asRegistered: extBool(request.ext, 'asRegistered', false),
     zoneName: zoned ? request.ext.__ZONE_NAME?.trim() || undefined : undefined,
@@ -56,11 +55,6 @@ export const routeByTopic: Handler = (request, context, requester) => {
     isOrdered: orderTopicConf !== undefined,
     withGroupAddress: request.language === OWN_LANGUAGE,
   })
-  const { language } = request
-  const helped = settings.standInEnable
-    ? routeForClients(topic, known, context.routes, { language, ...requester })
-    : known
-  const route = helped ?? failoverAliasRoute(topic, context.routes)
   const absent = absentBrokers(topic, request.ext.absentBeside, context)
   if (route === undefined) {
     const shown = topic.slice(0, MAX_SHOWN_TOPIC_LENGTH)

@@ -28,10 +28,6 @@ const SEARCH_MS = 250
 export class NameServers {
   readonly addresses: readonly string[]
   readonly #groups = new Set<ListedGroup>()
-  /**
-   * One for both tasks: a name server then takes the relay for a tool, and adds no failover alias
-   * to the routes.
-   */
   readonly #pool: ConnectionPool
   /** By name server, for those whose last response has arrived. */
   readonly #tables = new Map<string, ClusterInfo['brokerAddrTable']>()

@@ -1,7 +1,7 @@
 /** Determines a client's host, also for requests that another replica forwarded. */
 import type { RemotingCommand } from '@ringledger/protocol'
 import type { AccessSettings } from '@ringledger/settings'
-import { claimedAddress, hostIn, vouchedAddress } from '../../shared/addresses/forwarded-address.ts'
+import { hostIn, vouchedAddress } from '../../shared/addresses/forwarded-address.ts'
 import { wasForwarded } from '../../shared/leader-requests.ts'
 import type { Connections } from '../common/port/connections.ts'
 
@@ -24,9 +24,3 @@ export function clientHost(
   )
 }
 
-/** The client host that a forwarding replica claims. It is not authenticated. */
-export function forwardedFrom(
-  command: Pick<RemotingCommand, 'flag' | 'remark'>,
-): string | undefined {
-  return wasForwarded(command) ? claimedAddress(command.remark) : undefined
-}

@@ -22,11 +22,6 @@ export function vouchFor(address: string, ext: Ext, { secretKey }: Credentials):
   return `${address}${SEPARATOR}${signatureOf(secretKey, statement(address, ext))}`
 }
 
-/** The address in the remark, signed or not. */
-export function claimedAddress(remark: string | undefined): string | undefined {
-  return remark?.split(SEPARATOR, 1)[0] || undefined
-}
-
 /** The address in the remark; undefined unless a broker of this cluster has signed it. */
 export function vouchedAddress(
   remark: string | undefined,

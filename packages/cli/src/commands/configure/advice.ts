@@ -5,7 +5,7 @@
 import { isIP } from 'node:net'
 import { join } from 'node:path'
 import { formatHostPort, shellWord } from '@ringledger/base'
-import { type BrokerGroupPlan, isOnEveryHost } from './broker-group-plan.ts'
+import type { BrokerGroupPlan } from './broker-group-plan.ts'
 import { CLIENT_FOLDER, RELAY_FOLDER, TLS_FOLDER } from './folder.ts'
 import { DEFAULT_DIRECTORY, nameServersOf, type SiteOptions } from './site-settings.ts'
 import { JAVA_TLS_OPTIONS } from './tls-files.ts'
@@ -44,16 +44,11 @@ export function groupAddressAdvice(servers: readonly string[], options: SiteOpti
 }
 
 function relayAdvice(relays: readonly string[], { loadBalancer, tls }: SiteOptions): string {
-  const isEverywhere = isOnEveryHost(relays)
-  const hosts = isEverywhere ? 'every application host' : relays.join(', ')
   const files = tls ? `the subfolder ${RELAY_FOLDER}` : 'a folder with only relay.env'
   const named = [...relays, loadBalancer ?? []].flat().find((host) => isIP(host) === 0)
   return textOf([
-    `Clients need the relay: install ${files} on ${hosts} (${ALTERNATIVES_PAGE}).`,
+    `Clients need the relay: install ${files} on ${relays.join(', ')} (${ALTERNATIVES_PAGE}).`,
     loadBalancer && `Run HAProxy with haproxy.cfg on ${loadBalancer}.`,
-    isEverywhere &&
-      `--relay with a loopback address is deprecated. Omit it, and use a local relay, which needs nothing from the cluster (${RELAY_PAGE}).`,
-    !isEverywhere &&
       named &&
       `Brokers will see the address of ${named} instead of the clients', since it is a host name.`,
   ])

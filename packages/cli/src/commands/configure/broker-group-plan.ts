@@ -11,7 +11,6 @@ export const MAX_GROUPS = 9
 const GROUP_PORT = 10901
 /** Keeps the group ports clear of the replicas' own, which are `PORT_STEP` apart. */
 const GROUP_PORT_STEP = 100
-const GROUP_LISTEN_DISTANCE = 4
 export const LISTEN_PORT = 10911
 const PEER_PORT = 40911
 const PORT_STEP = 10
@@ -26,7 +25,7 @@ export interface PlanOptions {
   /** One for each broker group. */
   readonly floatingIp?: readonly string[] | undefined
   readonly loadBalancer?: string | undefined
-  /** The hosts of the relays, or one loopback address. */
+  /** The hosts of the relays. */
   readonly relay?: readonly string[] | undefined
 }
 
@@ -38,8 +37,6 @@ export interface BrokerGroupPlan {
   readonly groupPort: number
   /** The floating IP, load balancer or relay; undefined: the broker group has no group address. */
   readonly groupHost: string | undefined
-  /** Where the replicas listen instead of `groupPort`, if a relay on their hosts needs that. */
-  readonly groupListenPort?: number
 }
 
 /** @throws LedgerError BAD_CONFIG */
@@ -67,9 +64,6 @@ export function planBrokerGroups(
     probePort: PROBE_PORT + at,
     groupPort: GROUP_PORT + at * GROUP_PORT_STEP,
     groupHost: floatingIp?.[at] ?? loadBalancer ?? relay?.[0],
-    ...(isOnEveryHost(relay) && {
-      groupListenPort: GROUP_PORT + at * GROUP_PORT_STEP + GROUP_LISTEN_DISTANCE,
-    }),
   }))
 }
 
@@ -118,11 +112,6 @@ function checkFloatingIps(
   }
 }
 
-/** Whether each host reaches a relay of its own, at a loopback address. */
-export function isOnEveryHost(relays: readonly string[] = []): boolean {
-  return relays.some(isLoopback)
-}
-
 function checkRelays(
   relays: readonly string[],
   servers: readonly string[],
@@ -131,12 +120,12 @@ function checkRelays(
   if (floatingIp !== undefined) {
     reject('a broker group has one group address: use --floating-ip or --relay, not both')
   }
-  if (isOnEveryHost(relays)) {
-    if (relays.length > 1 || loadBalancer !== undefined) {
-      reject('--relay with a loopback address takes no other host, and no --load-balancer')
-    }
-    if (relays.includes('localhost')) reject('--relay localhost is ambiguous: use 127.0.0.1 or ::1')
-    return
+  const loopback = relays.find(isLoopback)
+  if (loopback !== undefined) {
+    reject(
+      `--relay ${loopback} would put a loopback address into all routes: omit --relay, and run ` +
+        'a local relay on each application host (docs/operate/relay.md)',
+    )
   }
   if (new Set(relays).size < relays.length) reject('--relay names a host twice')
   if (relays.length > 1 && loadBalancer === undefined) {

@@ -54,7 +54,6 @@ test('every server finds itself in the same files, which need no remark', (conte
   const { options, warnings } = loadNameServerConfig(join(dir, 'namesrv.conf'))
   assert.deepEqual(warnings, [])
   assert.ok(options.users)
-  assert.equal(options.settings.standInEnable, false)
 })
 
 test('so do the pods of the manifest', (context) => {
@@ -188,22 +187,6 @@ test('a relay listens at each group address, and brokers trust its client addres
   assert.equal(existsSync(join(dir, 'haproxy.cfg')), false)
 })
 
-test('a relay on every host has ports of its own, and is not trusted', (context) => {
-  const { dir } = configure(context, SERVERS, { groups: 9, relay: ['127.0.0.1'] })
-  const options = relayOptionsIn(dir)
-  assert.doesNotMatch(options, /0\.0\.0\.0/)
-  const ofRelay = options.match(/(?<=:)\d+/g).map(Number)
-  for (const { groupAddress, groupListenPort, listenPort, metrics } of groupsIn(dir)) {
-    assert.ok(options.includes(`--listen ${groupAddress} `))
-    assert.ok(groupListenPort > 0)
-    for (const port of [groupListenPort, groupListenPort - 2, listenPort, listenPort - 2]) {
-      assert.ok(!ofRelay.includes(port) && !ofRelay.includes(port + 2), `port ${port}`)
-    }
-    assert.ok(!ofRelay.includes(metrics.port))
-  }
-  assert.doesNotMatch(readFileSync(join(dir, 'broker-a.conf'), 'utf8'), /proxyProtocolFrom/)
-})
-
 test('behind a load balancer, each hop trusts only the one before it', (context) => {
   const { dir } = configure(context, SERVERS, { relay: RELAYS, loadBalancer: '10.0.0.10' })
   const [{ groupAddress, tls }] = groupsIn(dir)
@@ -237,15 +220,14 @@ test('each group address is described with the clients that it leaves waiting', 
   assert.match(balanced, /Java 5 and gRPC .* 1 to 2 s.*Go and C\+\+ .* 30 s.*local relay/s)
   const relayed = outputOf(context, SERVERS, { relay: [RELAYS[0]] })
   assert.match(relayed, /Go and C\+\+ remoting clients pause for under 1 s/)
-  assert.doesNotMatch(relayed, /30 s|deprecated/)
-  assert.match(outputOf(context, SERVERS, { relay: ['127.0.0.1'] }), /deprecated.*local relay/)
+  assert.doesNotMatch(relayed, /30 s/)
 })
 
 test('gRPC clients are given the group address, or the only replica', (context) => {
   for (const [servers, options, endpoint] of [
     [SERVERS, { loadBalancer: 'mq.example', groups: 3 }, 'mq.example:10901'],
     [SERVERS, { floatingIp: ['fd00::10'], interface: 'eth0' }, '[fd00::10]:10901'],
-    [SERVERS, { relay: ['127.0.0.1'] }, '127.0.0.1:10901'],
+    [SERVERS, { relay: ['10.0.0.20'] }, '10.0.0.20:10901'],
     [[SERVERS[0]], {}, '10.0.0.11:10911'],
   ]) {
     assert.equal(/gRPC clients is (.*)\.\n$/.exec(outputOf(context, servers, options))[1], endpoint)
@@ -271,13 +253,15 @@ test('options that cannot work are rejected before anything is written', (contex
     [{ relay: [SERVERS[0]] }, /--relay .* would fail with it/],
     [{ relay: ['10.0.0.20:10901'] }, /omit the port/],
     [{ relay: ['fd00::20'] }, /one IP version/],
-    [{ relay: ['localhost'] }, /use 127.0.0.1/],
+    [{ relay: ['localhost'] }, /loopback address .* local relay/],
+    [{ relay: ['127.0.0.1'] }, /loopback address .* local relay/],
+    [{ relay: ['::1'], tls: true }, /loopback address .* local relay/],
     [{ relay: RELAYS }, /need --load-balancer/],
     [{ relay: RELAYS, loadBalancer: RELAYS[0] }, /same ports/],
     [{ relay: [RELAYS[0], RELAYS[0]], loadBalancer: '10.0.0.10' }, /twice/],
-    [{ relay: ['127.0.0.1'], loadBalancer: '10.0.0.10' }, /no --load-balancer/],
-    [{ relay: ['127.0.0.1'], floatingIp: ['10.0.0.10'] }, /not both/],
-    [{ relay: ['127.0.0.1'], standby: ['10.1.0.11'] }, /standby site/],
+    [{ relay: [RELAYS[0], '127.0.0.1'], loadBalancer: '10.0.0.10' }, /local relay/],
+    [{ relay: [RELAYS[0]], floatingIp: ['10.0.0.10'] }, /not both/],
+    [{ relay: [RELAYS[0]], standby: ['10.1.0.11'] }, /standby site/],
   ]) {
     assert.equal(runConfigure(SERVERS, { ...options, dir, ...more }), 1)
     assert.match(write.mock.calls.at(-1).arguments[0], reason)

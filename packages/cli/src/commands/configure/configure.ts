@@ -19,7 +19,6 @@ import {
 } from './advice.ts'
 import {
   type BrokerGroupPlan,
-  isOnEveryHost,
   planBrokerGroups,
   reject,
 } from './broker-group-plan.ts'
@@ -122,16 +121,10 @@ function checkSiteOptions(options: ConfigureOptions): void {
 }
 
 function checkTlsOptions(options: ConfigureOptions): void {
-  const { tls, renew, caDir, relay } = options
+  const { tls, renew, caDir } = options
   if (caDir !== undefined && !tls && !renew) reject('--ca-dir needs --tls or --renew')
   if (renew && Object.keys(options).some((key) => !RENEW_OPTIONS.includes(key))) {
     reject('--renew changes only the certificates: it takes --dir, --ca-dir and further hosts')
-  }
-  if (tls && isOnEveryHost(relay)) {
-    reject(
-      "--tls with a loopback address in --relay would put a server's key on every application " +
-        'host: omit --relay, and use a local relay (docs/operate/relay.md)',
-    )
   }
 }
 

@@ -63,7 +63,7 @@ export function configureCommand(command: Command): Command {
     .option('--load-balancer <host>', 'a load balancer as the group address; writes haproxy.cfg')
     .option(
       '--relay <host,...>',
-      'ringledger relay as the group address: on one host, or on several behind --load-balancer; writes relay.env. 127.0.0.1 for one on every host is deprecated: use a local relay',
+      'ringledger relay as the group address: on one host, or on several behind --load-balancer; writes relay.env',
       (text) => text.split(','),
     )
     .option(

@@ -6,7 +6,7 @@
 import { isIP, isIPv6 } from 'node:net'
 import { formatHostPort } from '@ringledger/base'
 import { RELAY_STOP_DELAY_MS } from '@ringledger/network'
-import { type BrokerGroupPlan, isOnEveryHost } from './broker-group-plan.ts'
+import type { BrokerGroupPlan } from './broker-group-plan.ts'
 
 /** Below the replicas' probe ports, since a relay may share their host. */
 export const RELAY_PROBE_PORT = 5556
@@ -20,11 +20,10 @@ export function relayEnvironment(
   tlsPath: string | undefined,
 ): string {
   const everywhere = [...relays, loadBalancer ?? ''].some(isIPv6) ? '::' : '0.0.0.0'
-  const host = isOnEveryHost(relays) ? (relays[0] as string) : everywhere
   const probeHost = loadBalancer === undefined ? '127.0.0.1' : everywhere
   const options = [
     ...groups.map(({ name, groupPort: port }) => {
-      return `-b ${name} --listen ${formatHostPort({ host, port })}`
+      return `-b ${name} --listen ${formatHostPort({ host: everywhere, port })}`
     }),
     `--metrics ${formatHostPort({ host: probeHost, port: RELAY_PROBE_PORT })}`,
     ...(loadBalancer === undefined ? [] : [`--stop-delay ${RELAY_STOP_DELAY_MS}`]),

@@ -8,7 +8,7 @@ import {
   witnessProblem,
 } from '@ringledger/base'
 import { parsePeers } from '@ringledger/settings'
-import { type BrokerGroupPlan, isOnEveryHost, reject } from './broker-group-plan.ts'
+import { type BrokerGroupPlan, reject } from './broker-group-plan.ts'
 import { RELAY_FOLDER, TLS_FILE } from './folder.ts'
 import { haproxyConfig, relayHaproxyConfig } from './haproxy.ts'
 import { keepalivedConfig } from './keepalived.ts'
@@ -77,9 +77,6 @@ export function portSettings(group: BrokerGroupPlan, isOnly: boolean): Settings 
   return [
     ...settings,
     ['groupAddress', formatHostPort({ host: group.groupHost, port: group.groupPort })],
-    ...(group.groupListenPort === undefined
-      ? []
-      : [['groupListenPort', String(group.groupListenPort)] as const]),
     // Left at its default, the port would move away from the probes when it is taken.
     ['metricsPromExporterPort', String(group.probePort)],
   ]
@@ -100,9 +97,8 @@ export function loadBalancerSettings(
   return `${probes}${warning}proxyProtocolFrom=${trusted.join(';')}\n`
 }
 
-/** A relay on the client's own host already connects from the client's address. */
 export function relaySettings(relays: readonly string[]): string {
-  const trusted = isOnEveryHost(relays) ? [] : relays.flatMap((host) => proxiesOf(host))
+  const trusted = relays.flatMap((host) => proxiesOf(host))
   if (trusted.length === 0) return ''
   const warning =
     "# The relays pass on their clients' addresses. So can any program on their hosts.\n"

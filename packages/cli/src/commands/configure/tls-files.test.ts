@@ -145,7 +145,6 @@ test('what cannot work is rejected, and changes no file', (context) => {
     [HOSTS, { dir: at('new'), tls: true, caDir: at('new/ca') }, /which every host gets/],
     [HOSTS, { dir: at('new'), tls: true, caDir: at('new') }, /which every host gets/],
     [HOSTS, { dir: at('new'), tls: true, caDir: at('c-ca') }, /ca.key exists.*--ca-dir/],
-    [HOSTS, { dir: at('new'), tls: true, relay: ['127.0.0.1'] }, /use a local relay/],
     [HOSTS, { tls: true, caDir: at('x') }, /broker.conf exists/],
     [[], { renew: true, groups: 3 }, /changes only the certificates/],
     [[], { renew: true, dir: at('new') }, /a folder that configure --tls wrote/],

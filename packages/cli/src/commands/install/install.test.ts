@@ -106,7 +106,6 @@ test('a host gets the units of its roles', async (context) => {
     [{ ...apart, sqs: true }, { address: '10.0.0.31' }, ['namesrv']],
     [apart, {}, ['broker']],
     [apart, { address: '10.0.0.31' }, ['namesrv']],
-    [{ relay: ['127.0.0.1'] }, {}, ['namesrv', 'broker', 'relay']],
     [{ relay: ['10.0.0.21'] }, {}, ['namesrv', 'broker']],
     [relayed, { folder: 'cluster/relay', address: '10.0.0.21' }, ['relay']],
     [relayed, { folder: 'cluster/client', address: '10.0.0.99' }, ['relay']],

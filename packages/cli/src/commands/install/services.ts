@@ -2,7 +2,7 @@
 import { basename } from 'node:path'
 import { parseHostPort, splitList } from '@ringledger/base'
 import { CONFIG_PATHS_KEY, isHere } from '@ringledger/config'
-import { isLoopback, parsePeers } from '@ringledger/settings'
+import { parsePeers } from '@ringledger/settings'
 import { reject } from '../configure/broker-group-plan.ts'
 import {
   CLIENT_FOLDER,
@@ -43,7 +43,7 @@ const SERVICES: readonly Service[] = [
   {
     unit: RELAY_UNIT,
     file: 'relay.env',
-    isForHost: ({ groups, relayOptions = '' }) => groups.length === 0 || isOnLoopback(relayOptions),
+    isForHost: ({ groups }) => groups.length === 0,
   },
   {
     unit: 'sqs/ringledger-sqs.service',
@@ -90,10 +90,6 @@ export function peersIn(keys: Keys): readonly { id: string; host: string; port: 
 /** A local relay names no broker group. */
 export function isLocalRelay({ relayOptions }: Roles): boolean {
   return relayOptions !== undefined && !/(^|['"\s])(-b|--brokerName)\b/.test(relayOptions)
-}
-
-function isOnLoopback(relayOptions: string): boolean {
-  return hostsIn(relayOptions.match(/(?<=--listen )[^\s'"]+/g) ?? []).some(isLoopback)
 }
 
 function hostsIn(addresses: readonly string[]): string[] {

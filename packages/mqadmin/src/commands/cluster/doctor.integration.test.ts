@@ -41,18 +41,6 @@ test('doctor finds nothing in a sound cluster, and exits with 0', async (t) => {
   )
 })
 
-test('doctor hints at the deprecated failover alias, which is no problem', async (t) => {
-  const cluster = await started(t)
-  await cluster.addBroker('b', 0, ['A'], APACHE)
-  await cluster.run('updateNamesrvConfig', '-k', 'standInEnable', '-v', 'true')
-  const { code, out, err } = await cluster.run('doctor', '--json')
-  assert.deepEqual([code, JSON.parse(out)], [0, []])
-  assert.match(
-    err,
-    new RegExp(`^hint: standInEnable=true at ${cluster.nameServerAddress} is dep`, 'm'),
-  )
-})
-
 test('when all brokers are dead, doctor says so and exits with 1', async (t) => {
   const cluster = await started(t)
   const kinds = async (...args: string[]) => {

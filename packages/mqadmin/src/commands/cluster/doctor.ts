@@ -12,7 +12,6 @@ import { examine } from '../../doctor/examine.ts'
 import type { Check, ClusterFacts, Finding } from '../../doctor/facts/facts.ts'
 import { responds } from '../../doctor/facts/group-state.ts'
 import { uncheckedHints } from '../../doctor/facts/unchecked.ts'
-import { aliasHint } from '../../doctor/servers/alias-hint.ts'
 import { relayHint } from '../../doctor/servers/relay-hint.ts'
 import { findReservesInUse, roundTripHint } from '../../doctor/servers/replica-findings.ts'
 import { findStandbyProblems, siteHints } from '../../doctor/servers/standby-findings.ts'
@@ -54,8 +53,7 @@ export const doctor: AdminCommand<Options> = {
     if (unchecked) progress?.write(unchecked)
     // An unreachable name server would cost another timeout.
     if (facts && !findings.some(({ kind }) => kind === 'nameServerDown')) {
-      // With the alias, clients do not wait for their next route.
-      progress?.write((await aliasHint(admin)) || (await relayHint(admin, facts)))
+      progress?.write(await relayHint(admin, facts))
     }
     const caveat = unchecked ? '\nThe hints name what was not checked.' : ''
     return viewOf(findings, `The cluster is healthy: ${summary}.${caveat}`)

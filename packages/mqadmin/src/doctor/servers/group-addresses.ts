@@ -22,7 +22,8 @@ import { type Inquiry, reasonOf } from '../facts/inquiry.ts'
 
 /** Long enough for a load balancer to notice a failover. */
 const RETRY_MS = 2_000
-const LOOPBACK = /^(127\.[\d.]+|\[::1\]):/
+const ADVICE =
+  'check that its load balancer, relay, keepalived or Kubernetes Service runs and forwards to the replicas, and that no firewall blocks the port'
 const FOREIGN_ADVICE =
   'messages may be stored in the wrong broker group: give each broker group of each cluster its own group address, and check that the load balancer or relay there forwards to the replicas of this one'
 
@@ -124,13 +125,8 @@ export function groupAddressFinding({
   return {
     kind: 'groupAddressDown',
     problem: `the group address ${address} does not reach ${broker} from this host (${cause}). Applications send only to that address${isRouted ? '' : ' once its site is the primary'}`,
-    advice: isForeign ? FOREIGN_ADVICE : adviceFor(broker, address),
+    advice: isForeign ? FOREIGN_ADVICE : ADVICE,
     broker,
   }
 }
 
-function adviceFor(broker: string, address: string): string {
-  return LOOPBACK.test(address)
-    ? `each host needs its own relay at this loopback address: start ringledger relay on this one, with -b ${broker} --listen ${address}, and check that it reaches the name servers and the replicas`
-    : 'check that its load balancer, relay, keepalived or Kubernetes Service runs and forwards to the replicas, and that no firewall blocks the port'
-}

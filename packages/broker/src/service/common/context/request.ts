@@ -41,8 +41,6 @@ export interface BrokerRequest {
   readonly body: Buffer
   /** Another replica of the broker group forwarded the request. */
   readonly isForwarded?: boolean
-  /** The client's host according to the forwarding replica. For permissions use `clientHost`. */
-  readonly forwardedFrom?: string | undefined
   /** Of a gRPC call: the credentials with which its signature was verified. Never log them. */
   readonly callSigner?: Credentials | undefined
   /** Absent if authentication is disabled. */
