@@ -65,7 +65,6 @@ export const UNREACHED: readonly Unreached[] = [
   {
     reason: 'accessors and entry points of the broker, of openLedger and of tools',
     places: [
-      'consensus/src/core/admission.ts isLearning',
       'consensus/src/core/log-view.ts spans',
       'consensus/src/core/message-text.ts',
       'consensus/src/raft-debug.ts',
@@ -73,12 +72,10 @@ export const UNREACHED: readonly Unreached[] = [
       'consensus/src/core/raft.ts leaderCommitPosition matchedPosition isVoter heirId isTransferring',
       'consensus/src/entry-writer.ts claimRun sealRun',
       'consensus/src/replica.ts term handingOver committedPosition claimedPosition',
-      'consensus/src/replica.ts claimRun sealRun onDiskFull',
+      'consensus/src/replica.ts claimRun sealRun',
       'consensus/src/core/raft.ts #stepLocal',
       'io/src/entries/hole-list.ts positions count',
       'io/src/entries/committed-log-reader.ts',
-      'io/src/entries/log-file-reader.ts rangeEnd',
-      'io/src/thread/io-client.ts maxRepairBytes',
       'io/src/thread/io-port.ts damageReporter',
       'engine/src/core/witness-duties.ts diskOf',
       'consensus/src/repairer.ts unrepaired isDamaged offer #next',

@@ -4,8 +4,6 @@
  */
 export type { CommittedBoundary } from './boundary-log.ts'
 export * from './core/index.ts'
-/** @deprecated Use `MembershipChange`. */
-export type { MembershipChange as MemberChange } from './core/messages.ts'
 export { ClaimRefusal, EntryWriter, type LogEnd } from './entry-writer.ts'
 export { checkPayload, type PayloadPlace, type PayloadRun } from './payload-check.ts'
 export type { CatchUpReader, EntryRange, LogPiece, LogStorage, PeerTransport } from './ports.ts'

@@ -595,11 +595,3 @@ test('a reset does not show the uncommitted entries of the old log to readers', 
   node.storage.run(node.replica)
   assert.deepEqual(node.commits.slice(shown), [start.firstPosition])
 })
-
-test('the deprecated onDiskFull still marks the disk as full', () => {
-  const { replica } = new TestReplica()
-  for (const isFull of [true, false]) {
-    replica.onDiskFull(isFull)
-    assert.equal(replica.raft.status().diskFull, isFull)
-  }
-})

@@ -351,13 +351,6 @@ export class Replica {
     this.#act()
   }
 
-  /** @deprecated Use {@link onHealth} with a `diskLevel`. */
-  onDiskFull(full: boolean): void {
-    if (this.#halted) return
-    this.#step({ type: 'diskFull', full })
-    this.#act()
-  }
-
   /** For a change that must take effect before the next tick. */
   onHealth(id: string, health: Health): void {
     if (this.#halted) return

@@ -21,30 +21,6 @@ export type {
   LedgerTrace,
   RoleTrace,
 } from './importer/tracing.ts'
-export {
-  /** @deprecated Internal; use `openLedger`. */
-  allocateLedgerShared,
-  /** @deprecated Internal. */
-  type ForeignMessage,
-  /** @deprecated Internal; use `LedgerMember`. */
-  type GroupMember,
-  /** @deprecated Internal; use `openLedger`. */
-  LedgerCore,
-  /** @deprecated Internal; use `LedgerHandlers`. */
-  type LedgerCoreHooks,
-  /** @deprecated Internal. */
-  type LedgerHub,
-  /** @deprecated Internal; use `LedgerOptions`. */
-  type LedgerSettings,
-  /** @deprecated Internal. */
-  type LedgerShared,
-  /** @deprecated Internal. */
-  type LedgerSurroundings,
-  /** @deprecated Internal; use `openLedger`. */
-  startIoWorker,
-  /** @deprecated Internal. */
-  TICK_MS,
-} from './internal.ts'
 export { openStateMachine } from './machine/open-state-machine.ts'
 export type {
   Divergence,

@@ -87,7 +87,7 @@ test('doctor reports a running replica that the relay cannot use, until it can',
   const stopped = { address: '127.0.0.1:1', state: 'unreachable' }
   for (const [state, advice] of [
     ['unreachable', /^allow connections/],
-    ['unsupported', /^upgrade/],
+    ['unsupported', /replica of RingLedger 0.7.0 or later/],
     ['leader', undefined],
   ]) {
     status = { replicas: [{ address: leader.address, state }, stopped] }

@@ -151,14 +151,6 @@ export class RemotingClient {
     this.#openSocket().write(encodeCommand({ ...command, flag, opaque: this.#opaque() }))
   }
 
-  /**
-   * Sends arbitrary bytes, to test how a server handles them.
-   * @deprecated
-   */
-  sendRaw(bytes: Uint8Array): void {
-    this.#openSocket().write(bytes)
-  }
-
   /** Waiting requests end with CLOSED and `reason`. Resolves when the connection is closed. */
   async close(reason = 'closed by this client'): Promise<void> {
     const socket = this.#socket

@@ -143,12 +143,8 @@ export interface ConnectionContext {
   readonly turn: Turn
   readonly handlers: ConnectionHandlers
   readonly limits: ConnectionLimits
-  /** Absent: the first connection creates it, from `budget` and `limits`. */
+  /** Absent: the first connection creates it, from `limits`. */
   memory?: ThreadMemory
-  /** @deprecated Only its size is used, and only without `memory`. */
-  readonly budget?: ReadBudget
-  /** @deprecated `memory` counts unread responses. */
-  readonly backlog?: { totalBytes: number }
   /** Absent where sockets cannot read into a common buffer. */
   readonly buffers: ReadBuffers | undefined
   /** Absent if the port takes only clear text. */
@@ -230,8 +226,8 @@ export class Connection implements ByteTaker {
 
   constructor(id: number, context: ConnectionContext) {
     this.id = id
-    const { budget = UNCOUNTED, limits } = context
-    const memory = context.memory ?? ThreadMemory.alone(budget.maxBytes, limits.backlogMaxBytes)
+    const { backlogMaxBytes } = context.limits
+    const memory = context.memory ?? ThreadMemory.alone(Number.POSITIVE_INFINITY, backlogMaxBytes)
     this.#context = Object.assign(context, { memory })
     this.#lastSweep = context.sweep.count
     this.#reader = new FrameReader({

@@ -28,7 +28,7 @@ import { type ListenAddress, listenOn } from './listen.ts'
 import { connectionLogLimiter, type NetworkLog, silentLog } from './log.ts'
 import { ThreadMemory } from './memory/reservations.ts'
 import { ReadBuffers } from './read-buffers.ts'
-import { readAccepted, takeoverWorks } from './socket-reader.ts'
+import { readAccepted } from './socket-reader.ts'
 import { TlsAcceptor, type TlsAcceptorOptions } from './tls/acceptor.ts'
 import type { ForwardedGate } from './tls/connection-sniffer.ts'
 import { loadBalancers } from './tls/proxy-header.ts'
@@ -98,7 +98,6 @@ export class RemotingListener {
   readonly #ownCapacity: number
   /** One for each port, the first of them for `port`. */
   readonly #servers: Server[] = []
-  #takeover = false
   #sweeper: NodeJS.Timeout | undefined
   #nextId: number
   #rejecting = false
@@ -161,15 +160,6 @@ export class RemotingListener {
 
   /** Resolves when clients can connect. @throws LedgerError PORT_BUSY, BAD_CONFIG */
   async listen(): Promise<void> {
-    this.#takeover = await takeoverWorks()
-    if (!this.#takeover) {
-      logEvent(
-        this.#log,
-        'this Node.js version cannot read accepted sockets into reused buffers; reads are slower',
-        'network.slow_reads',
-        { node: process.versions.node },
-      )
-    }
     this.#port = await this.#open(this.#options)
     this.#warnOfFewFiles()
     const idleMs = this.#options.idleMs ?? BROKER_IDLE_MS
@@ -299,7 +289,7 @@ export class RemotingListener {
     connection.isForGroup = isForGroup
     this.#connections.add(connection)
     this.#options.files?.addConnections(1)
-    connection.attach(readAccepted(accepted, connection, this.#takeover))
+    connection.attach(readAccepted(accepted, connection))
     return connection
   }
 

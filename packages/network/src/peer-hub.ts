@@ -34,7 +34,7 @@ import {
   witnessMismatch,
 } from './peer-hello.ts'
 import { PeerLink, type PeerLinkOwner } from './peer-link.ts'
-import { readAccepted, takeoverWorks } from './socket-reader.ts'
+import { readAccepted } from './socket-reader.ts'
 import { PeerTls } from './tls/peer-tls.ts'
 import type { PeerTlsSettings } from './tls/settings.ts'
 import { Turn } from './turn.ts'
@@ -140,7 +140,6 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
   #isListed: boolean
   /** This replica's address once it is added; empty if it is not waiting to be added. */
   #joinsAt = ''
-  #takeover = false
   #ticker: NodeJS.Timeout | undefined
   #lastTickMs = 0
   #port = 0
@@ -177,7 +176,6 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
    * BAD_CONFIG
    */
   async listen(): Promise<void> {
-    this.#takeover = await takeoverWorks()
     this.#port = await listenOn(this.#server, this.#options)
     this.#server.on('error', (error) =>
       logEvent(
@@ -451,7 +449,7 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
       strangers[0]?.close('it sent no HELLO and was evicted for a new connection')
     const link = new PeerLink(this, '')
     this.#greeting.add(link)
-    link.attach(readAccepted(accepted, link, this.#takeover), this.#tls?.acceptor)
+    link.attach(readAccepted(accepted, link), this.#tls?.acceptor)
   }
 
   #tickMs(): number {

@@ -2,17 +2,10 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { type AddressInfo, createServer, type Socket } from 'node:net'
 import { test } from 'node:test'
-import { type ByteTaker, readAccepted, takeoverWorks } from './socket-reader.ts'
+import { type ByteTaker, readAccepted, readByEvents } from './socket-reader.ts'
 import { dial, signal } from './testing.ts'
 
-test('with this version of Node, accepted sockets can read into given buffers, even after a stall', async (t) => {
-  t.mock.timers.enable({ apis: ['setTimeout', 'Date'] })
-  const works = takeoverWorks()
-  // A minute passes before the first socket is polled.
-  t.mock.timers.tick(60_000)
-  assert.equal(await works, true)
-})
-
+// The first case fails if Node.js changes its private field `_handle`.
 for (const takeover of [true, false]) {
   test(`bytes, a pause and the end arrive ${takeover ? 'by the buffer' : 'by events'}`, async (t) => {
     const place = Buffer.alloc(8)
@@ -20,9 +13,13 @@ for (const takeover of [true, false]) {
     const paused = signal()
     let socket: Socket | undefined
     const ended = signal()
+    let placedBytes = 0
     const taker: ByteTaker = {
       place: () => place,
-      received: (sizeBytes) => taker.feed(Buffer.from(place.subarray(0, sizeBytes))),
+      received: (sizeBytes) => {
+        placedBytes += sizeBytes
+        return taker.feed(Buffer.from(place.subarray(0, sizeBytes)))
+      },
       feed: (chunk) => {
         chunks.push(chunk)
         if (chunks.length > 1) return true
@@ -31,7 +28,8 @@ for (const takeover of [true, false]) {
       },
     }
     const server = createServer({ pauseOnConnect: true }, (accepted) => {
-      socket = readAccepted(accepted, taker, takeover)
+      socket = takeover ? readAccepted(accepted, taker) : accepted
+      if (!takeover) readByEvents(socket, taker)
       socket.on('end', () => ended.call())
       t.after(() => socket?.destroy())
     })
@@ -46,6 +44,7 @@ for (const takeover of [true, false]) {
     socket!.resume()
     await ended.promise
     assert.equal(Buffer.concat(chunks).toString(), 'hello, world, and more than one buffer')
+    assert.equal(placedBytes, takeover ? Buffer.concat(chunks).length : 0)
     const count = await new Promise((resolve) => server.getConnections((_error, n) => resolve(n)))
     assert.equal(count, takeover ? 0 : count)
   })

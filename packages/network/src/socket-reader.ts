@@ -1,11 +1,9 @@
 /**
  * Reads a socket directly into a buffer that is kept, which avoids a new buffer for each read. Node
  * offers this (`onread`) only for sockets that connect themselves. The handle of an accepted socket
- * is therefore moved to a new socket, by means of Node's private field `_handle`, which only this
- * file uses. If a self-test finds that this does not work, 'data' events and a copy are used, which
- * is slower.
+ * is therefore moved to a new socket, by means of Node's private field `_handle`.
  */
-import { type AddressInfo, createServer, Socket } from 'node:net'
+import { Socket } from 'node:net'
 import { type ConnectionOptions, connect } from 'node:tls'
 
 /** Receives the bytes of a socket. */
@@ -25,35 +23,13 @@ interface WithHandle {
 }
 
 /**
- * The self-test gives up after this many turns of the event loop. A time limit would also expire on
- * a starved host, before the sockets were polled.
- */
-const SELF_TEST_TURNS = 200
-const SELF_TEST_TURN_MS = 10
-let selfTest: Promise<boolean> | undefined
-
-/**
- * Whether accepted sockets can read into a supplied buffer. Tested with a loopback connection. Only
- * a success is remembered, because a failure may be a passing lack of files or ports.
- */
-export function takeoverWorks(): Promise<boolean> {
-  selfTest ??= tryTakeover().then((works) => {
-    if (!works) selfTest = undefined
-    return works
-  })
-  return selfTest
-}
-
-/**
  * Replaces `accepted`, a socket from a server with `pauseOnConnect`. From now on, use only the
  * returned socket, also for errors and 'close'.
  */
-export function readAccepted(accepted: Socket, taker: ByteTaker, takeover: boolean): Socket {
-  const handle = takeover ? (accepted as unknown as WithHandle)._handle : undefined
-  if (!handle) {
-    readByEvents(accepted, taker)
-    return accepted
-  }
+export function readAccepted(accepted: Socket, taker: ByteTaker): Socket {
+  const handle = (accepted as unknown as WithHandle)._handle
+  // A connection to the group address may have been closed while it waited for a leader.
+  if (!handle) return accepted
   ;(accepted as unknown as WithHandle)._handle = null
   const socket = new Socket({ handle, onread: onread(taker) } as never)
   // Without its handle, this closes no connection, but removes it from the server's count.
@@ -98,46 +74,4 @@ export function readByEvents(socket: Socket, taker: ByteTaker): void {
     if (!taker.feed(chunk)) socket.pause()
   })
   socket.resume()
-}
-
-async function tryTakeover(): Promise<boolean> {
-  const probe = 'ring'
-  return new Promise((resolve) => {
-    const server = createServer({ pauseOnConnect: true })
-    const client = new Socket()
-    let taken: Socket | undefined
-    const finish = (works: boolean): void => {
-      clearInterval(timer)
-      client.destroy()
-      taken?.destroy()
-      server.close()
-      resolve(works)
-    }
-    let turns = 0
-    const timer = setInterval(() => {
-      if (++turns > SELF_TEST_TURNS) finish(false)
-    }, SELF_TEST_TURN_MS)
-    const place = Buffer.alloc(probe.length)
-    const taker: ByteTaker = {
-      place: () => place,
-      received: (sizeBytes) => {
-        finish(place.toString('latin1', 0, sizeBytes) === probe)
-        return true
-      },
-      feed: () => false,
-    }
-    server.on('connection', (accepted) => {
-      try {
-        taken = readAccepted(accepted, taker, true)
-        taken.on('error', () => finish(false))
-      } catch {
-        finish(false)
-      }
-    })
-    server.on('error', () => finish(false))
-    client.on('error', () => finish(false))
-    server.listen(0, '127.0.0.1', () => {
-      client.connect((server.address() as AddressInfo).port, '127.0.0.1', () => client.write(probe))
-    })
-  })
 }

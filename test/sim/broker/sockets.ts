@@ -284,10 +284,6 @@ export function connect(target: DialTarget): Socket {
   return socket
 }
 
-export async function takeoverWorks(): Promise<boolean> {
-  return true
-}
-
 export function readByEvents(socket: Socket, taker: ByteTaker): void {
   socket.readInto(taker)
 }

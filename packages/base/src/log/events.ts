@@ -369,10 +369,6 @@ export const LOG_EVENTS = {
     level: 'warn',
     meaning: 'The open file limit restricts the number of clients. Raise it.',
   },
-  'network.slow_reads': {
-    level: 'warn',
-    meaning: 'This Node.js version does not support the fast read path. Use a supported version.',
-  },
   'network.connection_limit': {
     level: 'warn',
     meaning:

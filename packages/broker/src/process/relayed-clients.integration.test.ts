@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { connect } from 'node:http2'
+import { createConnection, createServer } from 'node:net'
+import { pipeline } from 'node:stream'
 import { test } from 'node:test'
 import { IS_LINUX } from '@ringledger/base'
 import { NO_TLS_FILES, probePort, RemotingClient, silentLog } from '@ringledger/network'
@@ -55,6 +57,18 @@ async function relayFor(t, { settings }, sharedPort) {
   return { port, watch, relay }
 }
 
+/** The port of a load balancer that names `from` as the client of each connection. */
+async function proxyFor(t, port, from) {
+  const server = createServer((client) => {
+    const relayed = createConnection(port, HOST)
+    relayed.write(`PROXY TCP4 ${from} ${HOST} 4000 1\r\n`)
+    pipeline(client, relayed, client, () => {})
+  })
+  t.after(() => server.close())
+  await once(server.listen(0, HOST), 'listening')
+  return server.address().port
+}
+
 for (const threads of ['folded', 'separate']) {
   test(`ACLs see a relay's clients, and all threads drain them when it stops (${threads})`, async (t) => {
     const group = new TestNodes()
@@ -64,8 +78,7 @@ for (const threads of ['folded', 'separate']) {
     const node = await group.leader()
     const { port, watch } = await relayFor(t, node)
     const ask = async (from, request, user) => {
-      const { remoting } = await group.client(node, port)
-      remoting.sendRaw(Buffer.from(`PROXY TCP4 ${from} ${HOST} 4000 1\r\n`))
+      const { remoting } = await group.client(node, await proxyFor(t, port, from))
       return (await remoting.request(signed(request, user), REQUEST_TIMEOUT_MS)).code
     }
     for (const [code, ext, body] of [

@@ -11,15 +11,9 @@
 import { Standing, UNKNOWN_LOSS } from '@ringledger/base'
 import type { NodeId } from './config.ts'
 import { announceToAll, counts, isRecovering } from './identity.ts'
-import type { Healing } from './messages.ts'
 import type { Progress } from './progress.ts'
 import { majorityOf } from './quorum.ts'
 import type { RaftState } from './state.ts'
-
-/** @deprecated Use `isRecovering`. */
-export function isLearning(healing: Healing | null): boolean {
-  return isRecovering(healing) && healing?.soundPosition === Number.POSITIVE_INFINITY
-}
 
 /** The peer's identity is new or has changed, and may show that a Raft group already exists. */
 export function meetPeer(state: RaftState, id: NodeId): void {

@@ -11,8 +11,8 @@ test('the defaults are the documented ones', () => {
   assert.equal(config.electionTicksMax, 36)
   assert.equal(config.maxInflightBytes, 8 * 1024 * 1024)
   assert.equal(config.maxBatchBytes, 1024 * 1024)
-  assert.equal(config.preferredCheckTicks, 40)
-  assert.equal(config.preferredLeaderId, null)
+  assert.equal(config.ticksPerSecond, 40)
+  assert.deepEqual(config.preferredLeaderIds, [])
 })
 
 const REJECTED: [string, Partial<RaftConfig>, RegExp][] = [

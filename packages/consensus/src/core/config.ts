@@ -107,12 +107,8 @@ export interface RaftConfig {
 
 /** The configuration with all defaults filled in. */
 export interface CheckedConfig extends Required<Omit<RaftConfig, 'preferredLeaderId'>> {
-  /** @deprecated The first of `preferredLeaderIds`. */
-  readonly preferredLeaderId: NodeId | null
   readonly isWitness: boolean
   readonly ticksPerSecond: number
-  /** @deprecated Its name is `ticksPerSecond`. */
-  readonly preferredCheckTicks: number
 }
 
 function reject(reason: string): never {
@@ -149,13 +145,11 @@ export function checkConfig(config: RaftConfig): CheckedConfig {
     maxInflightBytes: config.maxInflightBytes ?? 8 * 1024 * 1024,
     maxBatchBytes: config.maxBatchBytes ?? 1024 * 1024,
     preferredLeaderIds,
-    preferredLeaderId: preferredLeaderIds[0] ?? null,
     maxPendingReads: config.maxPendingReads ?? 1024,
     foundingWaitTicks: config.foundingWaitTicks ?? 0,
     foundingListenTicks: config.foundingListenTicks ?? 0,
     transferGraceTicks: config.transferGraceTicks ?? 0,
     ticksPerSecond,
-    preferredCheckTicks: ticksPerSecond,
   }
   requireUsable(checked)
   return checked

@@ -1,6 +1,5 @@
 /** The exports of the pure Raft state machine. */
 export type { HardState, TermSpan } from '@ringledger/protocol'
-export { isLearning } from './admission.ts'
 export { checkConfig, type NodeId, type RaftConfig } from './config.ts'
 export type {
   ChangeEnded,
@@ -31,8 +30,6 @@ export {
   type PreVote,
   type PreVoteReply,
   type RecoveredLog,
-  /** @deprecated Its name is `RecoveredLog`. */
-  type RecoveredLog as LogTail,
   type Removed,
   type TimeoutNow,
   type Vote,

@@ -304,8 +304,6 @@ export type LocalMessage =
   | { readonly type: 'mended'; readonly soundPosition: number }
   /** Leader: nothing is committed, because followers need an entry that is corrupt here. */
   | { readonly type: 'stalled' }
-  /** @deprecated Use `health` with a `diskLevel`. */
-  | { readonly type: 'diskFull'; readonly full: boolean }
   /** The health of this replica or of a peer has changed. */
   | { readonly type: 'health'; readonly id: NodeId; readonly health: Health }
   /** A frame from the peer is incomplete, and has grown to `arrivedBytes`. */

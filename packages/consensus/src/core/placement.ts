@@ -37,7 +37,7 @@ export function onHealth(state: RaftState, id: NodeId, health: Health): void {
   setDiskFull(state, health.diskLevel !== DiskLevel.OK)
 }
 
-export function setDiskFull(state: RaftState, isFull: boolean): void {
+function setDiskFull(state: RaftState, isFull: boolean): void {
   if (isFull === state.diskFull) return
   state.diskFull = isFull
   state.yieldedTimeouts = 0

@@ -82,7 +82,7 @@ import type {
   RecoveredLog,
   Vote,
 } from './messages.ts'
-import { isOutpacedBy, onHealth, setDiskFull, tickPlacement } from './placement.ts'
+import { isOutpacedBy, onHealth, tickPlacement } from './placement.ts'
 import { idleTicks } from './quiescence.ts'
 import { RaftState } from './state.ts'
 import { type RaftStatus, Role } from './status.ts'
@@ -443,9 +443,6 @@ export class Raft {
         break
       case 'stalled':
         onStalled(state)
-        break
-      case 'diskFull':
-        setDiskFull(state, message.full)
         break
       case 'health':
         onHealth(state, message.id, message.health)

@@ -200,7 +200,7 @@ export class LedgerCore {
     this.arena.reset(recovered.tail.endPosition)
     this.arena.committed = Math.min(recovered.committedPosition, soundPositionOf(recovered.holes))
     this.#recoveredCommit = this.arena.committed
-    const isLazy = settings.store.asyncFlush || settings.writesLazily
+    const isLazy = settings.store.asyncFlush
     this.#storage = new IoClient(shared.ioPort, this.arena, isLazy)
     this.files = new LogFileReader(settings.store, environment.disk, (position) =>
       this.#storage.check(position),

@@ -94,11 +94,6 @@ export interface LedgerSettings {
    * it in memory.
    */
   readonly syncBeforeAck: boolean
-  /**
-   * Without `syncBeforeAck`: writes once per tick or 256 KiB, instead of in every turn.
-   * @deprecated Use `store.asyncFlush`, with which a killed process loses nothing.
-   */
-  readonly writesLazily?: boolean
   /** The size of the log's tail that is kept in shared memory. */
   readonly arenaBytes: number
   /** Size of the longest possible entry, including its header of 48 bytes. */

@@ -56,13 +56,13 @@ test('ranges end with the last entry that fits, and contain at least one', async
       const from = starts[index]!
       const fitting = ends.filter((end) => end > from && end <= from + maxBytes)
       const end = fitting.at(-1) ?? ends[index]!
-      assert.equal(reader.rangeEnd(from, maxBytes), end)
+      assert.equal(reader.range(from, Number.POSITIVE_INFINITY, maxBytes).endPosition, end)
       const range = reader.range(from, end, 1_000_000)
       assert.deepEqual(range, { endPosition: end, lastIndex: ends.indexOf(end) })
     }),
   )
   assert.throws(
-    () => reader.rangeEnd(ends.at(-1)!, 100),
+    () => reader.range(ends.at(-1)!, Number.POSITIVE_INFINITY, 100),
     (error) => error instanceof LedgerError && error.code === 'BAD_REQUEST',
   )
 })

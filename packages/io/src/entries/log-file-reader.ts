@@ -396,14 +396,6 @@ export class LogFileReader {
     return { endPosition, lastIndex: place.index }
   }
 
-  /**
-   * The end of {@link range} without a limit.
-   * @deprecated Use {@link range}.
-   */
-  rangeEnd(from: number, maxBytes: number): number {
-    return this.range(from, Number.POSITIVE_INFINITY, maxBytes).endPosition
-  }
-
   /** Invalidates cached state after a truncation at `position` or a deletion of segments. */
   forget(position: number): void {
     this.#data.forget(position)

@@ -228,14 +228,6 @@ export class IoClient {
   }
 
   /**
-   * The longest entry that {@link repair} accepts.
-   * @deprecated
-   */
-  get maxRepairBytes(): number {
-    return this.#repairBytes.length
-  }
-
-  /**
    * Replaces the corrupt entry at `position` with a copy of these bytes from a peer. Completes with
    * `onRepaired`.
    */

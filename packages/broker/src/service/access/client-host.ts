@@ -23,4 +23,3 @@ export function clientHost(
     vouchedAddress(remark, ext, settings.alternateCredentials)
   )
 }
-

@@ -49,7 +49,7 @@ function relayAdvice(relays: readonly string[], { loadBalancer, tls }: SiteOptio
   return textOf([
     `Clients need the relay: install ${files} on ${relays.join(', ')} (${ALTERNATIVES_PAGE}).`,
     loadBalancer && `Run HAProxy with haproxy.cfg on ${loadBalancer}.`,
-      named &&
+    named &&
       `Brokers will see the address of ${named} instead of the clients', since it is a host name.`,
   ])
 }

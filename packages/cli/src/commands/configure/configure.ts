@@ -17,11 +17,7 @@ import {
   installAdvice,
   tlsAdvice,
 } from './advice.ts'
-import {
-  type BrokerGroupPlan,
-  planBrokerGroups,
-  reject,
-} from './broker-group-plan.ts'
+import { type BrokerGroupPlan, planBrokerGroups, reject } from './broker-group-plan.ts'
 import {
   below,
   CLIENT_FOLDER,

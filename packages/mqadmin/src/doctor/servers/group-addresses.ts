@@ -129,4 +129,3 @@ export function groupAddressFinding({
     broker,
   }
 }
-
