@@ -9,7 +9,10 @@ import {
   guardedHttp,
   limitHttpConnections,
   listenAsRelay,
+  metricText,
   type PortService,
+  respondToProbe,
+  type Series,
 } from '@ringledger/network'
 import type { Endpoint } from './endpoint.ts'
 import type { RelayedGroup } from './groups/relayed-group.ts'
@@ -70,12 +73,10 @@ export async function serveProbes(
   endpoint: Endpoint,
   service: PortService,
 ): Promise<Server> {
-  const listener = guardedHttp(relay.guard, (request, response) => {
-    request.resume()
-    const [status, text] = responseTo(request.url?.split('?')[0] ?? '', relay)
-    response.writeHead(status, { 'content-type': 'text/plain; version=0.0.4; charset=utf-8' })
-    response.end(`${text}\n`)
-  })
+  const probed = { metricsText: () => metricsOf(relay), problem: () => problemOf(relay) }
+  const listener = guardedHttp(relay.guard, (request, response) =>
+    respondToProbe(request, response, probed),
+  )
   const server = createServer({ requestTimeout: REQUEST_LIMIT_MS }, listener)
   limitHttpConnections(server, MAX_CONNECTIONS)
   await listenAsRelay(server, endpoint, service).catch((error: Error) => {
@@ -85,43 +86,36 @@ export async function serveProbes(
   return server
 }
 
-function responseTo(path: string, relay: ProbedRelay): [status: number, text: string] {
-  if (path === '/metrics') return [200, metricsOf(relay)]
-  if (path === '/-/healthy') return [200, 'alive']
-  if (path !== '/-/ready')
-    return [404, 'not found; the endpoints are /metrics, /-/healthy and /-/ready']
-  if (relay.isStopping) return [503, 'this relay is stopping']
+function problemOf({ isStopping, groups, nameServerProblem }: ProbedRelay): string | undefined {
+  if (isStopping) return 'this relay is stopping'
   // A local relay has none before its first route.
-  if (relay.groups.length === 0) {
-    return relay.nameServerProblem === '' ? [200, 'yes'] : [503, relay.nameServerProblem]
-  }
-  if (relay.groups.some(({ isDown }) => !isDown)) return [200, 'yes']
-  return [503, relay.groups.map(({ problem }) => problem).join('\n')]
+  if (groups.length === 0) return nameServerProblem || undefined
+  if (groups.some(({ isDown }) => !isDown)) return undefined
+  return groups.map(({ problem }) => problem).join('\n')
 }
 
 function metricsOf({ groups, memoryBytes, guard, nameServerProblem }: ProbedRelay): string {
-  const head = (name: string, help: string): string[] => [
-    `# HELP ${PREFIX}${name} ${help}`,
-    `# TYPE ${PREFIX}${name} ${name.endsWith('_total') ? 'counter' : 'gauge'}`,
-  ]
-  const lines = Object.entries(GROUP_METRICS).flatMap(([name, [help, sampleOf]]) => [
-    ...head(name, help),
-    ...groups.flatMap((group) => {
-      const series = `${PREFIX}${name}{broker_name=${JSON.stringify(group.brokerName)}`
-      const sample = sampleOf(group)
-      if (sample === undefined) return []
-      if (typeof sample !== 'object') return `${series}} ${Number(sample)}`
-      return Object.entries(sample).map(([kind, value]) => `${series},kind="${kind}"} ${value}`)
-    }),
-  ])
   const contained = groups.reduce((sum, { relay }) => sum + relay.guard.count, guard.count)
+  const text = (name: string, help: string, sample: number | Series[]): string =>
+    metricText(PREFIX + name, help, sample)
   return [
-    ...lines,
-    ...head('has_name_server', '1 while a name server responds.'),
-    `${PREFIX}has_name_server ${Number(nameServerProblem === '')}`,
-    ...head('memory_bytes', 'The part of --max-memory that is in use.'),
-    `${PREFIX}memory_bytes ${memoryBytes}`,
-    ...head('contained_exceptions_total', 'Exceptions that failed one connection or request.'),
-    `${PREFIX}contained_exceptions_total ${contained}`,
-  ].join('\n')
+    ...Object.entries(GROUP_METRICS).map(([name, [help, sampleOf]]) => {
+      const series = groups.flatMap((group) => seriesOf(group.brokerName, sampleOf(group)))
+      return text(name, help, series)
+    }),
+    text('has_name_server', '1 while a name server responds.', Number(nameServerProblem === '')),
+    text('memory_bytes', 'The part of --max-memory that is in use.', memoryBytes),
+    text(
+      'contained_exceptions_total',
+      'Exceptions that failed one connection or request.',
+      contained,
+    ),
+  ].join('')
+}
+
+function seriesOf(brokerName: string, sample: Sample): Series[] {
+  const labels = { broker_name: brokerName }
+  if (sample === undefined) return []
+  if (typeof sample !== 'object') return [[labels, Number(sample)]]
+  return Object.entries(sample).map(([kind, value]) => [{ ...labels, kind }, value])
 }

@@ -13,7 +13,7 @@ import {
   systemClock,
 } from '@ringledger/base'
 import type { ListenAddress, TlsServerSettings } from '@ringledger/network'
-import { guardedHttp, limitHttpConnections, listenOn } from '@ringledger/network'
+import { guardedHttp, limitHttpConnections, listenOn, respondToProbe } from '@ringledger/network'
 import type { Services } from './actions/context.ts'
 import { Notices } from './actions/notices.ts'
 import { Access } from './cluster/access.ts'
@@ -63,8 +63,8 @@ export class Gateway {
       lastChange: Promise.resolve(),
     }
     const count = (action: string, code: string): void => {
-      const labels = `action="${action}",code="${code}"`
-      this.#requestCounts.set(labels, (this.#requestCounts.get(labels) ?? 0) + 1)
+      const key = `${action} ${code}`
+      this.#requestCounts.set(key, (this.#requestCounts.get(key) ?? 0) + 1)
     }
     const memory = new Memory(options.maxMemoryBytes, systemClock)
     this.#context = { services, memory, guard, publicUrl, count, isLeaving: false }
@@ -121,22 +121,14 @@ export class Gateway {
   }
 
   #probe(request: IncomingMessage, response: ServerResponse, hasMetrics: boolean): void {
-    const [status, text] = this.#responseTo(request.url?.split('?')[0], hasMetrics)
-    response.writeHead(status, { 'content-type': 'text/plain; version=0.0.4; charset=utf-8' })
-    response.end(`${text}\n`)
-  }
-
-  #responseTo(path: string | undefined, hasMetrics: boolean): [status: number, text: string] {
-    if (hasMetrics && path === '/metrics') {
-      const requestCounts = this.#requestCounts
-      return [200, metricsText({ ...this.#context, port: this.#port, requestCounts })]
-    }
-    if (path === '/-/healthy') return [200, 'alive']
-    if (path !== '/-/ready') return [404, 'not found; the probes are /-/healthy and /-/ready']
-    const problem = this.#context.isLeaving
-      ? 'this gateway is stopping'
-      : this.#context.services.cluster.problem
-    return problem === undefined ? [200, 'yes'] : [503, problem]
+    const context = this.#context
+    const text = (): string =>
+      metricsText({ ...context, port: this.#port, requestCounts: this.#requestCounts })
+    respondToProbe(request, response, {
+      metricsText: hasMetrics ? text : undefined,
+      problem: () =>
+        context.isLeaving ? 'this gateway is stopping' : context.services.cluster.problem,
+    })
   }
 }
 

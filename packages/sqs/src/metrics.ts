@@ -1,5 +1,6 @@
 /** The gateway's metrics, in Prometheus' text format. Invariant: no client chooses a label. */
 import type { Guard } from '@ringledger/base'
+import { metricText, type Series } from '@ringledger/network'
 import type { Services } from './actions/context.ts'
 import type { Memory } from './memory.ts'
 import type { Port } from './port.ts'
@@ -9,20 +10,26 @@ export interface Measured {
   readonly memory: Memory
   readonly guard: Guard
   readonly port: Port
-  /** By their labels. */
+  /** By action and code, with a space between them. */
   readonly requestCounts: ReadonlyMap<string, number>
 }
 
-/** A value, or values by their labels. */
-type Sample = number | Iterable<readonly [labels: string, value: number]>
+type Sample = number | Iterable<Series>
 
 export const METRICS: Readonly<Record<string, readonly [help: string, (of: Measured) => Sample]>> =
   {
-    requests_total: ['Requests by action, and by OK or their error.', (of) => of.requestCounts],
+    requests_total: [
+      'Requests by action, and by OK or their error.',
+      ({ requestCounts }) =>
+        requestCounts.entries().map(([key, count]) => {
+          const [action = '', code = ''] = key.split(' ')
+          return [{ action, code }, count]
+        }),
+    ],
     messages_total: [
       'Messages that were sent, received, deleted, redriven or not_redriven.',
       ({ services }) =>
-        Object.entries(services.messageCounts).map(([event, count]) => [`event="${event}"`, count]),
+        Object.entries(services.messageCounts).map(([event, count]) => [{ event }, count]),
     ],
     repeated_calls_total: [
       'Calls to brokers that were repeated, as in a failover.',
@@ -31,10 +38,7 @@ export const METRICS: Readonly<Record<string, readonly [help: string, (of: Measu
     broker_group_up: [
       '1 while the gateway reaches the leader.',
       ({ services }) =>
-        services.cluster.states.map(([name, isUp]) => [
-          `broker_name=${JSON.stringify(name)}`,
-          Number(isUp),
-        ]),
+        services.cluster.states.map(([name, isUp]) => [{ broker_name: name }, Number(isUp)]),
     ],
     open_requests: ['Requests in progress, with waiting receives.', (of) => of.memory.requestCount],
     connections: ['Connections of clients.', (of) => of.port.connectionCount],
@@ -43,15 +47,9 @@ export const METRICS: Readonly<Record<string, readonly [help: string, (of: Measu
   }
 
 export function metricsText(measured: Measured): string {
-  const lines = Object.entries(METRICS).flatMap(([suffix, [help, sampleOf]]) => {
-    const [name, sample] = [`ringledger_sqs_${suffix}`, sampleOf(measured)]
-    return [
-      `# HELP ${name} ${help}`,
-      `# TYPE ${name} ${name.endsWith('_total') ? 'counter' : 'gauge'}`,
-      ...(typeof sample === 'number'
-        ? [`${name} ${sample}`]
-        : Array.from(sample, ([labels, value]) => `${name}{${labels}} ${value}`)),
-    ]
-  })
-  return lines.join('\n')
+  return Object.entries(METRICS)
+    .map(([name, [help, sampleOf]]) =>
+      metricText(`ringledger_sqs_${name}`, help, sampleOf(measured)),
+    )
+    .join('')
 }

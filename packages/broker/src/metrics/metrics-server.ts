@@ -11,8 +11,7 @@ import { pipeline } from 'node:stream/promises'
 import { createGunzip } from 'node:zlib'
 import type { Guard } from '@ringledger/base'
 import { type EventLog, LedgerError, systemClock } from '@ringledger/base'
-import { guardedHttp, limitHttpConnections } from '@ringledger/network'
-import { CONTENT_TYPE } from './exposition.ts'
+import { guardedHttp, limitHttpConnections, METRICS_CONTENT_TYPE } from '@ringledger/network'
 import { ScrapeResponse, type ScrapeText } from './scrape-response.ts'
 import { ownThreadMs } from './thread-times.ts'
 
@@ -131,7 +130,7 @@ export class MetricsServer {
     { headers, method }: IncomingMessage,
     response: ServerResponse,
   ): Promise<void> {
-    response.setHeader('content-type', CONTENT_TYPE)
+    response.setHeader('content-type', METRICS_CONTENT_TYPE)
     if (method === 'HEAD') {
       response.end()
       return
