@@ -18,7 +18,6 @@ export {
 } from './config/addresses.ts'
 export { configLines, isMisdecoded, NOT_UTF8 } from './config/config-lines.ts'
 export {
-  Adjusted,
   BadValue,
   booleanSetting,
   type ConfigEntry,
@@ -28,10 +27,8 @@ export {
   defaultValues,
   formatSettings,
   integerSetting,
-  type ReadSettings,
   readSettings,
   type Setting,
-  type SettingsSchema,
   type SettingValues,
   secretSetting,
   textSetting,
@@ -45,12 +42,7 @@ export {
   rejection,
 } from './config/live-change.ts'
 export { meantValue } from './config/meant-value.ts'
-export {
-  asciiProperty,
-  formatProperties,
-  type PropertiesFile,
-  parseProperties,
-} from './config/properties-file.ts'
+export { asciiProperty, formatProperties, parseProperties } from './config/properties-file.ts'
 export {
   ALL_DEGRADATIONS,
   DEGRADATIONS,
@@ -71,18 +63,13 @@ export {
   type WriteKind,
 } from './disk-level.ts'
 export { type ErrorCode, knownAcrossCopies, LedgerError } from './errors.ts'
-export { describeThrown, Guard, indivisible, interrupted, rethrowIfBroken } from './guard.ts'
+export { Guard, indivisible, interrupted, rethrowIfBroken } from './guard.ts'
 export { failOnContained, InjectedDefect } from './guard-fake.ts'
 export * from './limits.ts'
 export { maxOf, minOf, pushAll } from './lists.ts'
-export { type EventCode, LOG_EVENTS } from './log/events.ts'
+export { LOG_EVENTS } from './log/events.ts'
 export * from './log/log.ts'
-export {
-  type CompletedRequest,
-  DebugLog,
-  LogRateLimiter,
-  type LogRateOptions,
-} from './log/rate-limiter.ts'
+export { DebugLog, LogRateLimiter } from './log/rate-limiter.ts'
 export { type LogPoint, type LogTerms, logContains } from './log-point.ts'
 export { LruCache, setNewest } from './lru-cache.ts'
 export * from './platform.ts'
@@ -93,7 +80,7 @@ export { release, releaseAt, releaseText } from './release.ts'
 export * from './replica-identity.ts'
 export { shellExport, shellWord } from './shell-word.ts'
 export * from './succession.ts'
-export { editDistance, nearest } from './suggest.ts'
+export { nearest } from './suggest.ts'
 export {
   awaitDescriptor,
   blockForDescriptors,

@@ -5,14 +5,9 @@
 export type { CommittedBoundary } from './boundary-log.ts'
 export * from './core/index.ts'
 export { ClaimRefusal, EntryWriter, type LogEnd } from './entry-writer.ts'
-export { checkPayload, type PayloadPlace, type PayloadRun } from './payload-check.ts'
-export type { CatchUpReader, EntryRange, LogPiece, LogStorage, PeerTransport } from './ports.ts'
-export { isRepairMessage, type RepairMessage } from './repair-messages.ts'
-export {
-  type DamagedEntry,
-  Repairer,
-  type RepairerOptions,
-  type RepairStorage,
-} from './repairer.ts'
+export { checkPayload, type PayloadPlace } from './payload-check.ts'
+export type { CatchUpReader, LogPiece } from './ports.ts'
+export { isRepairMessage } from './repair-messages.ts'
+export { Repairer } from './repairer.ts'
 export { Replica } from './replica.ts'
-export type { ReplicaHooks, ReplicaOptions } from './replica-options.ts'
+export type { ReplicaHooks } from './replica-options.ts'

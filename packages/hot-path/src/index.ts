@@ -2,11 +2,10 @@
  * The per-message work of a replicated log, as one WebAssembly module on the log's shared memory.
  */
 export { EntryCheck } from './entry-check.ts'
-export { EntryPlans, MAX_PLANS } from './entry-plans.ts'
+export { EntryPlans } from './entry-plans.ts'
 export { EntrySeal } from './entry-seal.ts'
 export * as FilterKind from './filter-kinds.ts'
 export { type FilterNode, FilterProgram } from './filter-program.ts'
-export { GrantCells } from './grant-cells.ts'
 export { type KeyRoute, packKeyRoute } from './key-route.ts'
 export {
   ARENA as ARENA_AT,
@@ -22,17 +21,11 @@ export {
 export { allocateWorkMemory, usesWebAssembly } from './memory.ts'
 export { MAX_FILTER_MESSAGES, MessageFilterWork } from './message-filter.ts'
 export { loadPacker, MessagePacker } from './message-packer.ts'
-export { openWorkModule, type WorkExports, type WorkModule } from './module.ts'
+export { openWorkModule, type WorkModule } from './module.ts'
 export { SharedSeenKeys } from './seen-keys.ts'
 export { type MeterCounts, SendMeters } from './send-meters.ts'
 export { SendVerifier } from './send-verifier.ts'
-export {
-  type LogRun,
-  type SendCapacity,
-  SendWork,
-  type SendWorkOptions,
-} from './send-work.ts'
-export { type TopicArea, TopicCells } from './topic-cells.ts'
+export { type LogRun, SendWork } from './send-work.ts'
 export {
   type WaitingSendArrays,
   waitingSendArrays,

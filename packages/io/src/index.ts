@@ -7,12 +7,7 @@ export type {
   LogTail,
   TermSpan,
 } from '@ringledger/protocol'
-export {
-  type BackupRequest,
-  type BrokerSource,
-  backupStore,
-  type TableSnapshot,
-} from './backup/backup.ts'
+export { type BackupRequest, backupStore, type TableSnapshot } from './backup/backup.ts'
 export type { TransferOptions } from './backup/copy-file.ts'
 export * from './backup/fenced-store.ts'
 export {
@@ -35,7 +30,7 @@ export {
   OpenMode,
   type StoreLock,
 } from './disk/disk.ts'
-export { FakeDisk, type FakeFault, type FakeOperation } from './disk/disk-fake.ts'
+export { FakeDisk, type FakeOperation } from './disk/disk-fake.ts'
 export { NodeDisk } from './disk/disk-node.ts'
 export { type DiskUsage, diskUsage } from './disk/disk-usage.ts'
 export { removeLeftLock, waitForHolder } from './disk/lock.ts'
@@ -43,7 +38,6 @@ export { entriesAfterFork } from './entries/after-fork.ts'
 export { BLOCKS_AROUND_BYTES, LogFileReader, type LogRange } from './entries/log-file-reader.ts'
 export {
   DEFAULT_INDEX_SEGMENT_BYTES,
-  DEFAULT_SEGMENT_BYTES,
   type MemberAddress,
   type StoreConfig,
   type StoreLayout,
@@ -51,13 +45,7 @@ export {
 } from './files/config.ts'
 export { readFence, saveFence } from './files/fence-file.ts'
 export { peekIdentity } from './files/identity-file.ts'
-export {
-  type Damage,
-  type Hole,
-  type LostLog,
-  type Recovered,
-  soundPositionOf,
-} from './files/recovered.ts'
+export { type Recovered, soundPositionOf } from './files/recovered.ts'
 export { sequenceOfSlot } from './files/slot-file.ts'
 export type { Finding } from './repair/repair-dependencies.ts'
 export { LogStore } from './store/log-store.ts'
@@ -69,13 +57,8 @@ export {
   type Supersede,
 } from './store/new-group.ts'
 export { openStore } from './store/recovery.ts'
-export { IoAgent, type IoAgentOptions } from './thread/io-agent.ts'
-export {
-  IoClient,
-  type IoEventHandlers,
-  type Repaired,
-  type Truncated,
-} from './thread/io-client.ts'
+export { IoAgent } from './thread/io-agent.ts'
+export { IoClient, type IoEventHandlers, type Truncated } from './thread/io-client.ts'
 export { startIoWorker } from './thread/io-launch.ts'
 export {
   allocateIoPort,
@@ -83,4 +66,4 @@ export {
   type IoPort,
   WRITE_TIME_BOUNDS_MS,
 } from './thread/io-port.ts'
-export type { IoWorkerData, IoWorkerMessage } from './thread/io-worker-data.ts'
+export type { IoWorkerData } from './thread/io-worker-data.ts'

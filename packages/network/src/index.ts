@@ -1,16 +1,9 @@
-export {
-  RemotingClient,
-  type RemotingClientOptions,
-  type Reply,
-  type RequestInit,
-} from './client.ts'
+export { RemotingClient, type Reply, type RequestInit } from './client.ts'
 export {
   Connection,
-  type ConnectionHandlers,
   type ConnectionLimits,
   HTTP2_FIRST_BYTE,
   type Http2Taker,
-  type OnConnectionFrame,
   remotingFrameLength,
 } from './connection.ts'
 export * from './connection-pool.ts'
@@ -39,10 +32,9 @@ export { Outbox } from './outbox.ts'
 export type { PeerPiece } from './peer-batch.ts'
 export type { PeerMessage } from './peer-codec.ts'
 export type { PeerAddress } from './peer-dialer.ts'
-export { PeerHub, type PeerHubHandlers, type PeerHubOptions } from './peer-hub.ts'
-export { type FakeLinkBehaviour, FakePeerHub, FakePeerNetwork } from './peer-hub-fake.ts'
+export { PeerHub, type PeerHubHandlers } from './peer-hub.ts'
 export * from './prometheus.ts'
-export { hostBytes, hostText, isLoopback } from './remote-host.ts'
+export { hostText, isLoopback } from './remote-host.ts'
 export { closeInOrder, reset, resetWhenKilled } from './reset-on-kill.ts'
 export { TLS_HANDSHAKE, TlsAcceptor } from './tls/acceptor.ts'
 export { ConnectionSniffer } from './tls/connection-sniffer.ts'
@@ -50,7 +42,7 @@ export { keptClientOptions } from './tls/dialing.ts'
 export { checkPeerTls } from './tls/peer-tls.ts'
 export { readPemFiles } from './tls/pem-files.ts'
 export { loadBalancers } from './tls/proxy-header.ts'
-export { makeSelfSigned, type SelfSigned } from './tls/self-signed.ts'
+export { makeSelfSigned } from './tls/self-signed.ts'
 export {
   NO_TLS_FILES,
   type PeerTlsSettings,
@@ -61,5 +53,5 @@ export {
   type TlsServerSettings,
   type TlsSettings,
 } from './tls/settings.ts'
-export { type Flushable, Turn } from './turn.ts'
+export { Turn } from './turn.ts'
 export { awaitCondition } from './turn-condition.ts'

@@ -76,7 +76,6 @@ export {
   PULL_CODES,
   type RelayAction,
   type RequestKind,
-  type RequestName,
   relayActionOf,
   SEND_CODES,
   SUPPORTED_REQUESTS,
