@@ -96,7 +96,7 @@ export const UNREACHED: readonly Unreached[] = [
   },
   {
     reason: 'stores of Apache or of 0.1.0, which test/upgrade opens',
-    places: ['io/src/files/hard-state.ts open'],
+    places: ['io/src/files/hard-state.ts open', 'consensus/src/core/founding.ts proposeGroupId'],
   },
   {
     reason: 'settings that the simulation leaves at their defaults: disk ratios, scrub rate',

@@ -99,11 +99,6 @@ export const LOG_EVENTS = {
     meaning:
       'A follower does not read its entries fast enough and is disconnected. Check its CPU, disk and network.',
   },
-  'raft.peer_outdated': {
-    level: 'warn',
-    meaning:
-      'A replica runs a release without membership changes and receives no entries. Upgrade it.',
-  },
   'raft.message_malformed': {
     level: 'error',
     meaning:
@@ -298,7 +293,7 @@ export const LOG_EVENTS = {
   'migration.peer_failed': {
     level: 'warn',
     meaning:
-      'The migrated commit log of another replica cannot be compared or read. Check that replica and its release.',
+      'The migrated commit log of another replica cannot be compared or read. Check that replica.',
   },
   'migration.digest_mismatch': {
     level: 'warn',

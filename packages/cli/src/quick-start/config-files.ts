@@ -72,7 +72,7 @@ export function writeAddedBroker(
   }
 }
 
-/** One for each broker group; none in a cluster from an earlier release. */
+/** One for each broker group; none in the stored files of an earlier release. */
 export function groupAddressesOf({ brokers }: ClusterLayout): string[] {
   return (brokers[0]?.nodes ?? []).flatMap(({ configPath }) => {
     const text = existsSync(configPath) ? readFileSync(configPath, 'utf8') : ''

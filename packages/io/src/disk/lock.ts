@@ -59,7 +59,7 @@ interface Holder {
   readonly startTime: string
   readonly bootId: string
   readonly namespace: string
-  /** True for holders that keep the file open as long as they live. Earlier releases did not. */
+  /** The holder keeps the file open while it lives. Lock files of earlier releases lack this. */
   readonly isOpen: boolean
 }
 

@@ -262,7 +262,7 @@ function awaitsReply({ code, ext }: RemotingCommand): boolean {
   return properties.has(PropertyName.REPLY_TO_CLIENT) && !properties.has(PropertyName.CLUSTER)
 }
 
-/** Earlier versions repeat the request without some of its fields, or not at all. */
+/** Earlier Java clients repeat the request without some of its fields, or not at all. */
 function reconnectsOnRequest({ language, version }: RemotingCommand): boolean {
   return language === 'JAVA' && version > RocketMqVersion.V5_3_1
 }

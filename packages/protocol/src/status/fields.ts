@@ -112,7 +112,7 @@ export const CONDITIONAL_FIELDS = {
 
   /** If this replica or a connected peer is degraded. */
   raftDegraded: 'degradations',
-  /** Those of them whose dispatch is blocked, and not just slow. */
+  /** Only from 0.7.0, which lists these replicas with `slow_dispatch` in `raftDegraded`. */
   raftDispatchBlocked: 'replicaIds',
   /** If the setting has a value. */
   siteName: 'text',

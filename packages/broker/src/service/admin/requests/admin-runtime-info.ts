@@ -5,7 +5,7 @@
  * as 0.
  */
 
-import { type DiskLevel, releasedCause, releaseText } from '@ringledger/base'
+import { type DiskLevel, releaseText } from '@ringledger/base'
 import { copiesOf } from '@ringledger/engine/membership-steps'
 import { memberAt } from '@ringledger/engine/settings'
 import {
@@ -311,10 +311,8 @@ function siteState({
 /** A stalled replica responds to no tool, so every replica also reports on its peers. */
 function degradations({ degraded = [] }: RoleView): StatusValues {
   const causes = Object.fromEntries(
-    degraded.flatMap((one) => (one.degraded ? [[one.id, releasedCause(one.degraded)]] : [])),
+    degraded.flatMap((one) => (one.degraded ? [[one.id, one.degraded]] : [])),
   )
-  const blocked = degraded.flatMap((one) => (one.degraded === 'blocked_dispatch' ? one.id : []))
-  if (blocked.length > 0) return { raftDegraded: causes, raftDispatchBlocked: blocked }
   return degraded.length === 0 ? {} : { raftDegraded: causes }
 }
 

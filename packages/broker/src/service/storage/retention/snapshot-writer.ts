@@ -60,7 +60,7 @@ export class SnapshotWriter implements BrokerService {
   duty(nowMs: number): boolean {
     if (this.#rows === undefined) {
       if (nowMs < this.#notBeforeMs || this.#inFlight > 0 || !this.#isDue()) return false
-      if (!this.#haltOlderReleases() || !this.#confirmKeptPosition()) return false
+      if (!this.#confirmKeptPosition()) return false
       this.#begin()
     }
     return this.#writeSome(nowMs)
@@ -79,18 +79,6 @@ export class SnapshotWriter implements BrokerService {
     const inNewSegment =
       Math.floor(dispatchedPosition / segmentBytes) > Math.floor(newest / segmentBytes)
     return inNewSegment && dispatchedPosition - newest >= SHARE * this.#sizeBytes
-  }
-
-  /**
-   * They would ignore the history in the snapshot, and then delete segments that are in no pack.
-   * Returns false if the record was rejected.
-   */
-  #haltOlderReleases(): boolean {
-    const { store, changes } = this.#dependencies
-    if (!store.state.history.isEnabled) return true
-    if (changes.propose({ kind: 'tier' }, (failure) => this.#onDone(failure))) return false
-    this.#inFlight += 1
-    return true
   }
 
   /** See `isKeptPositionMaintained`. Returns false if the record was rejected. */
