@@ -81,6 +81,7 @@ const NOTES: ReadonlyMap<number, string> = new Map<number, string>([
   [RequestCode.GET_PENDING_MESSAGES, 'timer, delayed and half messages by topic'],
   [RequestCode.GET_ABANDONED_TRANSACTIONS, 'a page of abandoned transactions'],
   [RequestCode.DISCARD_ABANDONED_TRANSACTIONS, 'stops reporting them'],
+  [RequestCode.ABANDON_TRANSACTIONS, 'abandons the open transactions of a producer group'],
   [RequestCode.PROMOTE_REPLICA, 'promotes a replica of a standby site'],
   [RequestCode.GIVE_UP_MESSAGES, 'lists or gives up stuck messages'],
   [RequestCode.GIVE_UP_ENTRY, 'gives up a corrupt entry that has no copy'],

@@ -58,6 +58,7 @@ const HEADINGS: Readonly<Record<string, Text>> = {
   oneCopy: 'Only one copy',
   messagesStuck: 'Stuck messages',
   transactionsAbandoned: 'Abandoned transactions',
+  transactionsWithoutProducer: 'Transactions without a producer',
   witnessDisk: 'Witness disk filling up',
   messagesExpired: 'Messages expired',
   messagesExpireSoon: 'Messages expire soon',

@@ -474,6 +474,7 @@ export const CHINESE = {
   'transaction committed': '事务已提交',
   'transaction open': '事务未决',
   'transaction rolled back': '事务已回滚',
+  'Transactions without a producer': '没有生产者的事务',
   Type: '类型',
   Unacknowledged: '未确认',
   Unblock: '解除阻塞',

@@ -19,7 +19,7 @@ export class DeliverySchema {
     isLive: true,
   })
   readonly transactionCheckMax: Setting<number> = integerSetting({
-    doc: 'Maximum number of check-backs for one transaction. Its message is then moved to `TRANS_CHECK_MAX_TIME_TOPIC`.',
+    doc: 'Maximum number of check-backs that are sent to producers for one transaction. Its message is then moved to `TRANS_CHECK_MAX_TIME_TOPIC`.',
     defaultValue: 15,
     min: 1,
     max: 65_000,

@@ -22,7 +22,7 @@ const EXCLUDED: Readonly<Record<string, string>> = {
   'sends bodies that the model cannot tell apart': 'clusterRT checkMsgSendRT',
   'replies reach a producer, not a consumer group': 'SEND_REPLY_MESSAGE SEND_REPLY_MESSAGE_V2',
   'test/sim/remedies abandons transactions':
-    'RESUME_CHECK_HALF_MESSAGE DISCARD_ABANDONED_TRANSACTIONS abandonedTransactions',
+    'ABANDON_TRANSACTIONS RESUME_CHECK_HALF_MESSAGE DISCARD_ABANDONED_TRANSACTIONS abandonedTransactions',
   'is an ordinary send to the retry topic, as with does=resend': 'resendDeadLetter',
   'the seeds with key order unblock keys': 'DEAD_LETTER_BLOCKING_MESSAGE unblockKey',
   'is made of generated requests': 'copyUser copyAcl importAcl',

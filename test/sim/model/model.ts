@@ -347,15 +347,13 @@ export class Model {
     for (const message of this.messages.values()) {
       if (message.topic !== topic || message.isDeleted) continue
       message.hasHistory = false
-      // "An open transaction can still commit to a new topic of that name."
-      message.isDeleted = message.dueMs !== Number.POSITIVE_INFINITY
-      if (message.isDeleted) message.forbidden = 'is of a deleted topic'
+      message.isDeleted = true
+      message.forbidden = 'is of a deleted topic'
       for (const group of this.groups.values()) {
         const debt = group.debts.get(message)
         if (debt === undefined) continue
         // They are "counted from the consumer group's first offset in the topic".
         debt.isDoubtful = true
-        if (!message.isDeleted) continue
         if (debt.failures === 0) group.debts.delete(message)
         else group.isExact = false
         debt.exemptions.add(Exemptions.deletedTopic)

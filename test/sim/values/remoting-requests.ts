@@ -317,6 +317,7 @@ const ADMINISTRATION: Rows = {
   GET_PENDING_MESSAGES: ['topic?'],
   GIVE_UP_MESSAGES: ['ids?'],
   GET_ABANDONED_TRANSACTIONS: ['topic? fromOffset?'],
+  ABANDON_TRANSACTIONS: ['producerGroup fromOffset'],
   DISCARD_ABANDONED_TRANSACTIONS: ['topic? endOffset'],
   RESUME_CHECK_HALF_MESSAGE: ['msgId topic?'],
   GET_EXPIRING_MESSAGES: ['topic? fileReservedTime? attributes? isDeleted?'],

@@ -17,6 +17,7 @@ const WITHOUT_EFFECT = {
   PURGE_TOPIC: { ext: { topic: 'T' } },
   CLONE_GROUP_OFFSET: { ext: { srcGroup: 'G', destGroup: 'H', topic: 'T' } },
   DISCARD_DEAD_LETTERS: { ext: { group: 'G', queueId: '0' }, body: '{"ranges":[[0,1]]}' },
+  ABANDON_TRANSACTIONS: { ext: { producerGroup: 'P' } },
   DISCARD_ABANDONED_TRANSACTIONS: { ext: { endOffset: '1' } },
   SKIP_HISTORY: { ext: { confirm: 'true' } },
   ADOPT_HISTORY: { ext: { confirm: 'true' } },

@@ -23,7 +23,10 @@ import { findRejectedSends } from './applications/quota-findings.ts'
 import { findRejectedClients } from './applications/rejected-clients.ts'
 import { findSlowClients } from './applications/slow-client-findings.ts'
 import { findStuckMessages } from './applications/stuck-findings.ts'
-import { findAbandonedTransactions } from './applications/transaction-findings.ts'
+import {
+  findAbandonedTransactions,
+  findTransactionsWithoutProducer,
+} from './applications/transaction-findings.ts'
 import type { Check } from './facts/facts.ts'
 import { findFailedChecks } from './facts/unchecked.ts'
 import { findBackupProblems } from './servers/backup-findings.ts'
@@ -141,6 +144,7 @@ export const CHECKS: readonly Check[] = [
   findIdleConsumers,
   findLaggingConsumerGroups,
   findAbandonedTransactions,
+  findTransactionsWithoutProducer,
   findDeadLetters,
   findFailedChecks,
 ]

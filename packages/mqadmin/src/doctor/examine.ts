@@ -21,7 +21,7 @@ import { queueEntries } from '../queries/queue-keys.ts'
 import { quotaReportsOf, usagesOf } from '../queries/quota-usage.ts'
 import { NOT_LISTED } from '../queries/replica-states.ts'
 import { findDifferences } from './applications/difference-findings.ts'
-import { abandonedFacts } from './applications/transaction-findings.ts'
+import { transactionFacts } from './applications/transaction-findings.ts'
 import {
   accountingFacts,
   type Backlogs,
@@ -203,7 +203,7 @@ async function withConsumers(
     metadata,
     throttled: usagesOf(quotas).filter((one) => one.throttling),
     oldKeys: await oldKeysOf(inquiry, facts),
-    abandoned: await abandonedFacts(inquiry, leaders),
+    ...(await transactionFacts(inquiry, leaders)),
     groups,
     mixed: await mixedSubscriptionsOf(inquiry, leaders),
     ...(await accountingFacts(inquiry, backlogs)),

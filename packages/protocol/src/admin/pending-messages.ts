@@ -1,4 +1,4 @@
-/** The bodies of GET_PENDING_MESSAGES and GET_ABANDONED_TRANSACTIONS, which only RingLedger has. */
+/** The bodies of the requests about pending messages and abandoned transactions, which only RingLedger has. */
 
 /** `half`: of an open transaction. `abandoned`: no check-back got its transaction's outcome. */
 export const PENDING_KINDS = ['timer', 'delayed', 'half', 'abandoned'] as const
@@ -11,10 +11,20 @@ export interface PendingCount {
   readonly messages: number
 }
 
+/** Open transactions whose check-backs have long been due, but found no connected producer. */
+export interface UncheckedTransactions {
+  readonly topic: string
+  readonly producerGroup: string
+  readonly messages: number
+  readonly oldestAgeMs: number
+}
+
 export interface PendingReport {
   readonly counts: readonly PendingCount[]
   /** False: some messages have not been read, so the counts are lower bounds. */
   readonly isComplete: boolean
+  /** Releases before 0.8.0 abandon such transactions instead. */
+  readonly unchecked?: readonly UncheckedTransactions[]
 }
 
 export interface AbandonedTransaction {
@@ -30,6 +40,13 @@ export interface AbandonedTransaction {
 /** The offsets are those of TRANS_CHECK_MAX_TIME_TOPIC. */
 export interface AbandonedPage {
   readonly transactions: readonly AbandonedTransaction[]
+  readonly nextOffset: number
+  readonly endOffset: number
+}
+
+/** The response to ABANDON_TRANSACTIONS. The offsets are those of the half topic. */
+export interface AbandonmentPage {
+  readonly count: number
   readonly nextOffset: number
   readonly endOffset: number
 }

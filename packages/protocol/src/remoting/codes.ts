@@ -222,6 +222,7 @@ export const RequestCode = {
   GET_ABANDONED_TRANSACTIONS: 900_081,
   DISCARD_ABANDONED_TRANSACTIONS: 900_082,
   GIVE_UP_MESSAGES: 900_083,
+  ABANDON_TRANSACTIONS: 900_084,
   /** RingLedger only: the messages that block an ordered consumer group. */
   GET_BLOCKED_KEYS: 900_110,
   DEAD_LETTER_BLOCKING_MESSAGE: 900_111,

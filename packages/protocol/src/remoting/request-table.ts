@@ -220,6 +220,7 @@ const TABLE: Readonly<Record<RequestName, Row | string>> = {
   GIVE_UP_ENTRY: ['change', 'any', 'none', 'fail'],
   UPDATE_USER_QUOTA: ['change', 'forwarded', 'none', 'fail'],
   DELETE_CONSUMED_COMMITLOG: ['change', 'any', 'none', 'fail'],
+  ABANDON_TRANSACTIONS: ['change', 'leader', 'none', 'fail'],
   DISCARD_ABANDONED_TRANSACTIONS: ['change', 'leader', 'none', 'fail'],
   GIVE_UP_MESSAGES: ['change', 'leader', 'none', 'fail'],
   PROMOTE_REPLICA: ['change', 'any', 'none', 'fail'],

@@ -151,8 +151,10 @@ export class StateFiles {
     const isWhole = recorded !== undefined && isAtLeast(found, recorded)
     const appliedPosition = isWhole ? countOf(appliedPositionOf(ours)) : 0
     this.#savedPosition = this.#passedPosition = appliedPosition
+    const deletions =
+      isWhole && Array.isArray(ours?.deletions) ? ours.deletions.filter(isDeletion) : []
     if (filesAreAuthoritative) {
-      return { ...found, ...NO_RECORDS, appliedPosition: isWhole ? appliedPosition : -1 }
+      return { ...found, ...NO_RECORDS, deletions, appliedPosition: isWhole ? appliedPosition : -1 }
     }
     // Other tables are covered by the note, or were copied from another store.
     this.derivedFrom = VERSION_NAMES.filter(
@@ -168,7 +170,7 @@ export class StateFiles {
       leaderAddress: isWhole && typeof ours?.leaderAddress === 'string' ? ours.leaderAddress : '',
       snapshotPosition: isWhole ? countOf(ours?.snapshotPosition) : 0,
       ...(isWhole && isOpenSnapshot(ours?.openSnapshot) && { openSnapshot: ours.openSnapshot }),
-      deletions: isWhole && Array.isArray(ours?.deletions) ? ours.deletions.filter(isDeletion) : [],
+      deletions,
       takenOver: isWhole && ours?.takenOver === true,
       // Versions continue from the recorded ones, so that records which are applied again lead to
       // the same versions again.

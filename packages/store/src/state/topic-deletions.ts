@@ -1,13 +1,12 @@
 /**
  * Where in the log each topic was last deleted. Its messages stay in the key index and in the
  * system topics of delayed messages, and must not count for a new topic of that name. Invariant:
- * the table has the newest deletions, in whichever order and however often they are noted.
+ * a deletion is remembered for as long as the log has anything from before it, in whichever order
+ * and however often it is noted.
  */
 import { LIGHT_TOPIC_PREFIX } from '@ringledger/protocol'
 
 export type DeletionRow = [topic: string, position: number]
-
-export const MAX_DELETIONS = 1_000
 
 export class TopicDeletions {
   readonly #positions = new Map<string, number>()
@@ -21,9 +20,13 @@ export class TopicDeletions {
     // Light queues expire in large numbers, and their messages belong to other topics.
     if (topic.startsWith(LIGHT_TOPIC_PREFIX) || this.covers(topic, position)) return
     this.#positions.set(topic, position)
-    if (this.#positions.size <= MAX_DELETIONS) return
-    const [oldest] = this.#positions.entries().reduce((a, b) => (a[1] < b[1] ? a : b))
-    this.#positions.delete(oldest)
+  }
+
+  /** The log now begins at `position`. */
+  forgetBelow(position: number): void {
+    for (const [topic, deletedAt] of this.#positions) {
+      if (deletedAt < position) this.#positions.delete(topic)
+    }
   }
 
   /** The oldest first. */

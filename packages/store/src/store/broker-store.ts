@@ -399,6 +399,7 @@ export class BrokerStore {
   set logFirstPosition(position: number) {
     this.queues.logMinPosition = position
     this.reader.firstPosition = position
+    this.state.deletions.forgetBelow(position)
     this.#options.files.forget?.(0)
   }
 

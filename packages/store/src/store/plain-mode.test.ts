@@ -232,3 +232,16 @@ test('only a power loss with ASYNC_FLUSH sets a restore point, which outlives a 
   assert.ok(node.store.state.restorePoint.atMs > atMs)
   node.store.close()
 })
+
+test('the deletion of a topic is remembered across a restart, until the log has passed it', (t) => {
+  const node = new Node(t)
+  const before = node.write(100)
+  node.store.applyHere({ kind: 'deleteTopic', topic: 'Old' })
+  const after = node.write(100)
+  node.restart('closed')
+  const { deletions } = node.store.state
+  assert.deepEqual([deletions.covers('Old', before), deletions.covers('Old', after)], [true, false])
+  node.store.logFirstPosition = after + 1
+  assert.deepEqual(deletions.rows(), [])
+  node.store.close()
+})

@@ -155,18 +155,10 @@ export const CASES: readonly CommandCase[] = [
   },
   {
     line: 'abandonedTransactions -c C --discard --yes',
-    scenario: ({ broker }) => ({
-      broker: {
-        ...broker,
-        transactionCheckInterval: 200,
-        transactionTimeOut: 100,
-        transactionCheckMax: 2,
-      },
-    }),
     async prepare({ cluster, producer }) {
       const options = { topic: 'Payments', properties: { TRAN_MSG: 'true', PGROUP: 'P' } }
       for (const broker of cluster.brokers) await producer.send(broker, 2, options)
-      await cluster.loop.pass(2_000)
+      await cluster.mqadmin('abandonedTransactions -c C --abandon P'.split(' '))
     },
     effects: [
       listsNo('transactions', RequestCode.GET_ABANDONED_TRANSACTIONS, { topic: '', fromOffset: 0 }),

@@ -13,12 +13,12 @@ import { TOPIC } from '../applications.ts'
 import type { Case, Drill } from '../drill.ts'
 
 const SETTINGS = { transactionCheckInterval: 200, transactionTimeOut: 100, transactionCheckMax: 2 }
-const ABANDONED_AFTER_MS = 2_000
+const REPORTED_AFTER_MS = 2_000
 const TRANSACTION = { TRAN_MSG: 'true', PGROUP: 'P' }
 const PROPERTIES = {
   timer: { TIMER_DELAY_SEC: '3600' },
   delayed: { DELAY: '1' },
-  half: { ...TRANSACTION, CHECK_IMMUNITY_TIME_IN_SECONDS: '3600' },
+  half: { ...TRANSACTION, PGROUP: 'Absent' },
   abandoned: TRANSACTION,
 }
 const STEPS = 30
@@ -27,7 +27,8 @@ type Kind = keyof typeof PROPERTIES
 
 async function send(drill: Drill, broker: Broker, kind: Kind, topic = TOPIC): Promise<void> {
   await drill.producer.send(broker, 2, { topic, properties: PROPERTIES[kind] })
-  if (kind === 'abandoned') await drill.pass(ABANDONED_AFTER_MS)
+  if (kind !== 'abandoned') return
+  await drill.mqadmin(`abandonedTransactions -c ${CLUSTER} --abandon ${TRANSACTION.PGROUP}`)
 }
 
 /** The producer returns, and commits whatever is checked back. */
@@ -54,14 +55,13 @@ async function runSequence(drill: Drill): Promise<void> {
   const failOver = () => pick(random, brokers).failOver(pick(random, ['kill', 'stop', 'power']))
   const age = async (byMs: number) => {
     drill.cluster.age(byMs)
-    await drill.pass(ABANDONED_AFTER_MS)
-    expected.abandoned += expected.half
-    Object.assign(expected, { timer: 0, delayed: 0, half: 0 })
+    await drill.pass(REPORTED_AFTER_MS)
+    Object.assign(expected, { timer: 0, delayed: 0 })
   }
   const recreate = async () => {
     assert.deepEqual((await run(`deleteTopic -t ${topic}`)).pending, expected)
     await run(`updateTopic -t ${topic}`)
-    Object.assign(expected, { timer: 0, delayed: 0 })
+    Object.assign(expected, { timer: 0, delayed: 0, half: 0, abandoned: 0 })
   }
   const discard = async () => {
     assert.equal((await run('abandonedTransactions --discard --yes')).discarded, expected.abandoned)
@@ -70,6 +70,8 @@ async function runSequence(drill: Drill): Promise<void> {
   // Retention must move a timer message to delete the old segments.
   const expire = async () => {
     await age(2 * HOUR_MS)
+    await run('abandonedTransactions --abandon Absent')
+    Object.assign(expected, { half: 0, abandoned: expected.abandoned + expected.half })
     await discard()
     await drill.consumer.consume()
     const properties = { TIMER_DELAY_SEC: `${71 * 3_600}` }
@@ -92,6 +94,30 @@ async function runSequence(drill: Drill): Promise<void> {
 }
 
 export const CASES: readonly Case[] = [
+  {
+    kind: 'transactionsWithoutProducer',
+    name: 'the producer returns',
+    settings: SETTINGS,
+    async run(drill) {
+      await drill.producer.send(drill.broker, 2, { properties: TRANSACTION })
+      await drill.consumer.consume()
+      await drill.advice(/broker-a has 2 open transactions .* no producer of P /)
+      await startProducer(drill)
+    },
+  },
+  {
+    kind: 'transactionsWithoutProducer',
+    name: 'the producer is retired',
+    settings: SETTINGS,
+    losesMessages: true,
+    async run(drill) {
+      await send(drill, drill.broker, 'half')
+      await drill.consumer.consume()
+      await drill.follow(await drill.advice(/no producer of Absent /), '--abandon')
+      const output = await drill.mqadmin(`abandonedTransactions -c ${CLUSTER} --discard --yes`)
+      drill.consumer.reportedLosses = Number(/discarded (\d+)/.exec(output)?.[1])
+    },
+  },
   {
     kind: 'transactionsAbandoned',
     name: 'they are resumed after random sends, failovers, deletions and retention',

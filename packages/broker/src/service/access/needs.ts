@@ -368,6 +368,7 @@ const OF_TOPICS_AND_GROUPS: readonly (readonly [number, Rule])[] = [
 ]
 
 const CHANGES_CLUSTER: readonly number[] = [
+  Code.ABANDON_TRANSACTIONS,
   Code.DISCARD_ABANDONED_TRANSACTIONS,
   Code.UPDATE_BROKER_CONFIG,
   Code.CLEAN_EXPIRED_CONSUMEQUEUE,

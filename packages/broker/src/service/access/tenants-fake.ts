@@ -69,6 +69,7 @@ export class Tenants {
     this.broker = protectedLeader(authorizationEnabled, this.#aclDirectory)
     this.#createResources()
     this.send('bank', 'Vault', { TRAN_MSG: 'true', PGROUP: 'Nobody' })
+    this.must('bank', RequestCode.ABANDON_TRANSACTIONS, { producerGroup: 'Nobody' })
     for (let round = 0; round < 5; round++) this.broker.advance(10_000)
     const [givenUp] = messagesOf(this.broker, SystemTopic.TRANS_CHECK_MAX_TIME)
     assert.ok(givenUp)

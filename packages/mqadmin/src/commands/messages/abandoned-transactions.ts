@@ -1,7 +1,7 @@
 /** abandonedTransactions: lists, resumes or discards the transactions that got no outcome. */
 
 import { pushAll } from '@ringledger/base'
-import type { AbandonedPage, AbandonedTransaction } from '@ringledger/protocol'
+import type { AbandonedPage, AbandonedTransaction, AbandonmentPage } from '@ringledger/protocol'
 import { parseJsonBody, RequestCode } from '@ringledger/protocol'
 import type { Admin } from '../../client/admin.ts'
 import { changeEach } from '../../client/change.ts'
@@ -17,6 +17,7 @@ const MAX_CONCURRENT_REQUESTS = 16
 
 interface Options extends OnBrokers {
   readonly topic?: string
+  readonly abandon?: string
   readonly resume?: boolean
   readonly discard?: boolean
   readonly yes?: boolean
@@ -30,6 +31,10 @@ export const abandonedTransactions: AdminCommand<Options> = {
   options: [
     ...ON_BROKERS,
     { flags: '-t, --topic <topic>', description: 'only those of this topic' },
+    {
+      flags: '--abandon <producerGroup>',
+      description: 'first abandon the open transactions of this retired producer group',
+    },
     { flags: '--resume', description: 'check them back again; start their producers first' },
     { flags: '--discard', description: 'give up those of all topics; needs --yes' },
     { flags: '--yes', description: 'confirm --discard' },
@@ -41,8 +46,14 @@ export const abandonedTransactions: AdminCommand<Options> = {
         '--discard applies to all topics, and excludes --resume and -t: first resume the transactions that you want to keep',
       )
     }
+    if (options.abandon !== undefined && (options.resume || options.discard || options.topic)) {
+      throw new UsageError(
+        '--abandon applies to all topics, and excludes --resume, --discard and -t',
+      )
+    }
     const rows: Row[] = []
     const visit = async (broker: string): Promise<void> => {
+      if (options.abandon !== undefined) await abandon(admin, broker, options.abandon)
       for await (const page of pagesAt(admin, broker, options.topic ?? '')) {
         if (options.resume) await resume(admin, broker, page)
         if (options.discard && options.yes) {
@@ -59,7 +70,9 @@ export const abandonedTransactions: AdminCommand<Options> = {
       }
     }
     const leaders = await leadersOf(admin, options)
-    if (options.resume || (options.discard && options.yes)) await changeEach(leaders, visit)
+    const changes =
+      options.abandon !== undefined || options.resume || (options.discard && options.yes)
+    if (changes) await changeEach(leaders, visit)
     else for (const leader of leaders) await visit(leader)
     return viewOf(rows, options)
   },
@@ -78,6 +91,16 @@ async function* pagesAt(
     yield page
     fromOffset = page.nextOffset
     endOffset = Math.min(endOffset, page.endOffset)
+  }
+}
+
+async function abandon(admin: Admin, leader: string, producerGroup: string): Promise<void> {
+  let endOffset = Number.POSITIVE_INFINITY
+  for (let fromOffset = 0; fromOffset < endOffset;) {
+    const request = { code: RequestCode.ABANDON_TRANSACTIONS, ext: { producerGroup, fromOffset } }
+    const page = parseJsonBody((await admin.invokeBroker(leader, request)).body) as AbandonmentPage
+    fromOffset = page.nextOffset
+    endOffset = page.endOffset
   }
 }
 

@@ -1,7 +1,7 @@
 /** The cluster state that `mqadmin doctor` checks, and its findings. */
 
 import type { ReplicaView } from '@ringledger/engine/membership-steps'
-import type { BrokerStatus, DerivedReport } from '@ringledger/protocol'
+import type { BrokerStatus, DerivedReport, UncheckedTransactions } from '@ringledger/protocol'
 import type { Fact } from '../../client/fact.ts'
 import type { Account, BlockedReport, SubscriptionVariant } from '../../queries/consumer-groups.ts'
 import type { Joining } from '../../queries/joining-replicas.ts'
@@ -169,6 +169,7 @@ export interface ClusterFacts {
   readonly throttled?: readonly BrokerUsage[]
   readonly oldKeys?: readonly OldKey[]
   readonly abandoned?: readonly AbandonedFacts[]
+  readonly withoutProducer?: readonly WithoutProducerFacts[]
   readonly deadLetters: readonly {
     readonly group: string
     readonly messages: number
@@ -191,6 +192,12 @@ export interface AbandonedFacts {
   readonly topic: string
   readonly messages: number
   readonly isExact: boolean
+}
+
+export interface WithoutProducerFacts extends UncheckedTransactions {
+  readonly broker: string
+  /** Of the leader. */
+  readonly address: string
 }
 
 export interface Finding {

@@ -63,6 +63,7 @@ export const FINDING_KINDS = [
   'superseded',
   'topicsDiffer',
   'transactionsAbandoned',
+  'transactionsWithoutProducer',
   'usersDiffer',
   'witnessDisk',
 ] as const

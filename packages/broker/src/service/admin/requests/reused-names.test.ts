@@ -167,6 +167,7 @@ for (const change of [failover, restart]) {
     }
     sendBoth('old')
     succeeds(broker, DELETIONS.topic)
+    for (let at = 0; at < 1_050; at++) broker.writeRecord({ kind: 'deleteTopic', topic: `X${at}` })
     createAndSend(broker)
     sendBoth('new')
     change(broker)
@@ -210,6 +211,21 @@ test('a delayed retry neither counts for nor reaches a new retry topic of the sa
   assert.equal(waiting(), 0)
   broker.advance(7_000)
   assert.deepEqual(stored(broker, '%RETRY%G', 0), [])
+})
+
+test('a delayed retry of a deleted topic is delivered, unless a new topic has the name', (t) => {
+  const broker = leader(t)
+  broker.agent.context.topics.create(defaultTopicConfig('%RETRY%G', 1), () => {})
+  broker.run()
+  send(broker, 'soon', { DELAY: 1, RETRY_TOPIC: 'T' }, '%RETRY%G', 0)
+  send(broker, 'old', { DELAY: 2, RETRY_TOPIC: 'T' }, '%RETRY%G', 0)
+  succeeds(broker, DELETIONS.topic)
+  broker.advance(2_000)
+  createAndSend(broker)
+  send(broker, 'new', { DELAY: 2, RETRY_TOPIC: 'T' }, '%RETRY%G', 0)
+  broker.advance(7_000)
+  const bodies = stored(broker, '%RETRY%G', 0).map(({ body }) => body.toString())
+  assert.deepEqual(bodies, ['soon', 'new'])
 })
 
 test("a deleted topic's keys are not found, and make no message of a new one a duplicate", (t) => {

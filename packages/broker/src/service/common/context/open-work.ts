@@ -2,7 +2,13 @@
  * Unfinished work, besides the backlog, that prevents removing a broker group. The leader's
  * services count it; followers report none.
  */
-import type { BlockedKey, PrefetchState, ReaderProgress, StatusValues } from '@ringledger/protocol'
+import type {
+  BlockedKey,
+  PrefetchState,
+  ReaderProgress,
+  StatusValues,
+  UncheckedTransactions,
+} from '@ringledger/protocol'
 import type { BackupStatus } from '@ringledger/tier'
 import type { AppendResult } from '../../../shared/core-port-api.ts'
 
@@ -113,6 +119,8 @@ export interface OpenWork {
   readonly transactions: {
     /** Undefined on a follower. */
     readonly openCount: number | undefined
+    /** As the last round of check-backs found them. Empty on a follower. */
+    readonly unchecked: readonly UncheckedTransactions[]
     /** Grows when this leader resumes or commits an abandoned transaction. */
     readonly resolvedPosition: number
     /**

@@ -139,10 +139,26 @@ export function* callback<Value>(start: (done: (value: Value) => void) => void):
   return (outcome as { readonly value: Value }).value
 }
 
-/** `afterReads` for sliced handlers: `read` must be safe to abort at any read, and to repeat. */
-export function* loaded<Value>({ store }: Needs<'store'>, read: () => Value): Steps<Value> {
+/**
+ * `afterReads` for sliced handlers: `read` must be safe to abort at any read, and to repeat. `use`
+ * follows its last run without a pause, for a change that depends on what was read.
+ */
+export function* loaded<Value>(
+  { store }: Needs<'store'>,
+  read: () => Value,
+  use?: (value: Value) => void,
+): Steps<Value> {
   const outcome = yield* callback<{ value: Value } | { error: unknown }>((done) => {
-    store.reads.load({ read, use: (value) => done({ value }), fail: (error) => done({ error }) })
+    const useAndEnd = (value: Value): void => {
+      try {
+        use?.(value)
+      } catch (error) {
+        done({ error })
+        return
+      }
+      done({ value })
+    }
+    store.reads.load({ read, use: useAndEnd, fail: (error) => done({ error }) })
   })
   if ('error' in outcome) throw outcome.error
   return outcome.value

@@ -16,16 +16,28 @@ export interface RealQueue {
 
 /**
  * Whether its topic was deleted while it waited, so that a new one of that name must not get it,
- * or it is a retry that an operator has dropped.
+ * or it is a retry that an operator has dropped, or that would pass for a message of a new topic.
  */
 export function isDiscarded(
   { properties, physicalOffset }: Pick<MessageView, 'physicalOffset' | 'properties'>,
   { store }: Needs<'store'>,
 ): boolean {
+  const { deletions, topics } = store.state
   const topic = properties.get(PropertyName.REAL_TOPIC) ?? ''
-  if (store.state.deletions.covers(topic, physicalOffset)) return true
-  const config = isRetryTopic(topic) ? store.state.topics.get(topic) : undefined
-  return config !== undefined && physicalOffset < waitingRemovedBelow(config.attributes)
+  if (deletions.covers(topic, physicalOffset)) return true
+  const config = isRetryTopic(topic) ? topics.get(topic) : undefined
+  if (config === undefined) return false
+  const failedIn = properties.get(PropertyName.RETRY_TOPIC) ?? ''
+  if (topics.has(failedIn) && deletions.covers(failedIn, physicalOffset)) return true
+  return physicalOffset < waitingRemovedBelow(config.attributes)
+}
+
+/** A copy that is written now would follow the deletion, and so belong to a new topic. */
+export function awaitsDeletion(
+  { properties }: MessageView,
+  { changes }: Needs<'changes'>,
+): boolean {
+  return changes.isBeingDeleted(properties.get(PropertyName.REAL_TOPIC) ?? '')
 }
 
 /**

@@ -111,7 +111,11 @@ const WORKS = {
   'an abandonment': {
     work: 'abandonment',
     settings: { transactionCheckMax: 1 },
-    begin: (broker) => BODIES.map((body) => sendHalf(broker, body)),
+    spares: 'T',
+    begin(broker) {
+      connectProducer(broker, 2)
+      for (const body of BODIES) sendHalf(broker, body)
+    },
     all: (broker) => stored(broker, 'TRANS_CHECK_MAX_TIME_TOPIC', 0).map(({ body }) => `${body}`),
   },
 }

@@ -201,9 +201,9 @@ test('a dead letter that was resent and then acknowledged shows both', (t) => {
 })
 
 test('an abandoned transaction is not shown as rolled back', (t) => {
-  const broker = popLeader(t, { transactionCheckMax: 1 })
-  const half = produce(broker, 'a', { TRAN_MSG: 'true' }, { f: 4 })
-  for (let round = 0; round < 4; round++) broker.advance(31_000)
+  const broker = popLeader(t)
+  const half = produce(broker, 'a', { TRAN_MSG: 'true', PGROUP: 'P' }, { f: 4 })
+  broker.request({ code: RequestCode.ABANDON_TRANSACTIONS, ext: { producerGroup: 'P' } })
   assert.equal(timelineOf(broker, half).message.status, 'ABANDONED')
   assert.deepEqual(kindsOf(broker, half), ['SENT', 'PREPARED', 'ABANDONED'])
 })

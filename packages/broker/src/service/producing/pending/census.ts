@@ -6,6 +6,7 @@
 import { assert, LedgerError } from '@ringledger/base'
 import {
   MessageView,
+  PENDING_KINDS,
   type PendingKind,
   type PendingReport,
   PropertyName,
@@ -57,9 +58,9 @@ export class Census {
     this.wait = context.store.reads.newWait()
   }
 
-  /** Its timer and delayed messages are dropped, even if the topic is created again. */
+  /** Its pending messages are dropped, even if the topic is created again. */
   onTopicDeleted(topic: string): void {
-    for (const kind of ['timer', 'delayed'] as const) this.#counters.delete(keyOf({ kind, topic }))
+    for (const kind of PENDING_KINDS) this.#counters.delete(keyOf({ kind, topic }))
   }
 
   /** One at a time. It makes no progress while `wait` is waiting. */
@@ -86,7 +87,8 @@ export class Census {
       yield* this.#addNew(queue, tracked, untilMs)
     }
     const existing = this.#counters.values().filter(({ topic }) => topics.get(topic) !== undefined)
-    return { counts: Array.from(existing, (one) => ({ ...one })), isComplete: this.#isComplete }
+    const counts = Array.from(existing, (one) => ({ ...one }))
+    return { counts, isComplete: this.#isComplete, unchecked: transactions.unchecked }
   }
 
   /** Only between two counts. */

@@ -4,7 +4,13 @@ import { InjectedDefect } from '@ringledger/base'
 import { parseJsonBody, RequestCode } from '@ringledger/protocol'
 import { defaultTopicConfig } from '@ringledger/store/state'
 import { sendHeader } from '../../access/tenants-fake.ts'
-import { COMMIT, end, sendHalf, transactionLeader } from '../transactions/transactions-fake.ts'
+import {
+  COMMIT,
+  connectProducer,
+  end,
+  sendHalf,
+  transactionLeader,
+} from '../transactions/transactions-fake.ts'
 
 const read = (broker, code) => parseJsonBody(broker.request({ code }).body)
 
@@ -73,6 +79,7 @@ test('a count that a slow disk cuts short says so, and continues', (t) => {
 
 test('an abandoned transaction counts until it is committed, resumed or discarded', (t) => {
   const broker = transactionLeader(t, { transactionCheckMax: 1 })
+  connectProducer(broker, 1)
   const [late] = ['late', 'resumed', 'discarded'].map((body) => sendHalf(broker, body))
   for (let round = 0; round < 4; round++) broker.advance(30_000)
   assert.deepEqual(counts(broker), { abandoned: 3 })

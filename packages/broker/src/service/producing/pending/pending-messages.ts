@@ -110,8 +110,10 @@ export class PendingMessages implements BrokerService {
       this.#next.push(done)
     })
     if (outcome instanceof Error) throw outcome
-    const counts = outcome.counts.filter(({ topic }) => !ext.topic || topic === ext.topic)
-    return { ...SUCCESS, body: jsonBody({ ...outcome, counts }) }
+    const isWanted = ({ topic }: { topic: string }): boolean => !ext.topic || topic === ext.topic
+    const counts = outcome.counts.filter(isWanted)
+    const unchecked = outcome.unchecked?.filter(isWanted)
+    return { ...SUCCESS, body: jsonBody({ ...outcome, counts, unchecked }) }
   }
 
   #advance(): void {

@@ -47,7 +47,7 @@ export function systemQueues(context: Needs<'openWork' | 'store'>): SystemQueue[
       queueId: 0,
       firstOffset: savedOffset(store, SystemTopic.TRANS_HALF),
       hasEnded: (offset) => transactions.isOpen(offset) === false,
-      kindOf: () => 'half',
+      kindOf: (message) => (isDiscarded(message, context) ? undefined : 'half'),
     },
     ...levels,
     {

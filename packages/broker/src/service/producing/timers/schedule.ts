@@ -333,8 +333,8 @@ export class DelaySchedule implements TermService {
     stuck.onSuccess('delay', delayed)
     if (typeof copy === 'string') return this.#skip(level, copy)
     const { target, bytes, lightOffsets } = copy
-    if (isCarried) return this.#carry(level, bytes, nowMs)
     if (changes.isBeingDeleted(target.topic)) return this.#wait(level, nowMs + RETRY_MS)
+    if (isCarried) return this.#carry(level, bytes, nowMs)
     if (bytes === undefined) return this.#skip(level, 'it cannot be stored')
     if (!level.writes.add(level.next, target.slot, bytes, lightOffsets)) {
       return this.#wait(level, nowMs + RETRY_MS)
@@ -370,7 +370,7 @@ export class DelaySchedule implements TermService {
    * has its own. Only if that copy fails too does the level wait.
    */
   #onFailure(level: LevelState, delayed: MessageView, error: unknown, isCarried: boolean): boolean {
-    const { clock, store, stuck } = this.#context
+    const { changes, clock, store, stuck } = this.#context
     const offset = level.next
     const retryAtMs = stuck.onFailure(error, 'delay', delayed, {
       isPending: () => store.state.delayOffset(level.level) <= offset,
@@ -390,6 +390,7 @@ export class DelaySchedule implements TermService {
       rethrowIfBroken(second)
     }
     if (typeof carried === 'string' || !carried.bytes) return this.#wait(level, retryAtMs)
+    if (changes.isBeingDeleted(carried.target.topic)) return this.#wait(level, retryAtMs)
     stuck.onSuccess('delay', delayed)
     return this.#carry(level, carried.bytes, clock.monotonicMs())
   }

@@ -31,11 +31,13 @@ import {
   SUCCESS,
 } from '../../common/context/request.ts'
 import { loaded } from '../../common/context/sliced-requests.ts'
+import type { OnChange } from '../../common/context/state-changes.ts'
 import { appendFailure, appendMessage, encodeCopy } from '../../common/messages/put-message.ts'
 import { readStoredMessage } from '../../common/messages/read-message.ts'
 import { readWaiting } from '../../common/messages/read-or-repair.ts'
+import { awaitsDeletion, isDiscarded } from '../../common/messages/real-queue.ts'
 import type { Needs, SlicedHandler } from '../context.ts'
-import { movedHalf, wasCommitted } from './half-message.ts'
+import { deletedTopic, movedHalf, wasCommitted } from './half-message.ts'
 import { GROUP, savedOffset } from './outcome-log.ts'
 
 const TOPIC = SystemTopic.TRANS_CHECK_MAX_TIME
@@ -45,18 +47,20 @@ export function abandoned(half: MessageView, checks: number): MessageCopy {
   return movedHalf(half, TOPIC, checks)
 }
 
-/** False: the topic is being created. */
-export function hasAbandonedTopic({ topics }: Needs<'topics'>): boolean {
+/** False: the topic is being created, and `onDone` gets the result. */
+export function hasAbandonedTopic({ topics }: Needs<'topics'>, onDone: OnChange): boolean {
   if (topics.get(TOPIC) !== undefined) return true
-  // If that fails, it is tried again with the next message.
-  topics.create(defaultTopicConfig(TOPIC, 1, TopicPerm.READ_WRITE), () => {})
+  const rejection = topics.create(defaultTopicConfig(TOPIC, 1, TopicPerm.READ_WRITE), onDone)
+  if (rejection !== undefined) onDone(rejection)
   return false
 }
 
 /** Copies a message back to the half topic, which restarts its check-backs. */
 export function resumeCheck(
   { ext, ticket }: BrokerRequest,
-  context: Needs<'respond' | 'guard' | 'log' | 'port' | 'role' | 'store' | 'storeHost' | 'topics'>,
+  context: Needs<
+    'changes' | 'respond' | 'guard' | 'log' | 'port' | 'role' | 'store' | 'storeHost' | 'topics'
+  >,
   onResumed: () => void,
 ): Response | undefined {
   if (!context.role.serving) throw appendFailure('NOT_LEADER')
@@ -69,6 +73,7 @@ export function resumeCheck(
       `${TOPIC} has no message with the id ${msgId}`,
     )
   }
+  if (isDiscarded(message, context) || awaitsDeletion(message, context)) throw deletedTopic(message)
   if (wasResumed(message, context)) return SUCCESS
   const half = encodeCopy(context, movedHalf(message, SystemTopic.TRANS_HALF, 0))
   appendMessage(context, SystemTopic.TRANS_HALF, 0, half, (result) => {
@@ -84,8 +89,9 @@ export function firstAbandonedOffset({ store }: Needs<'store'>): number {
   return savedOffset(store, TOPIC)
 }
 
-/** For a message of the topic: whether its transaction was neither resumed nor committed late. */
+/** For a message of the topic: whether it was neither resumed, committed late nor deleted. */
 export function isUnresolved(message: MessageView, context: Needs<'store'>): boolean {
+  if (isDiscarded(message, context)) return false
   return !wasResumed(message, context) && !wasCommitted(context, message)
 }
 

@@ -1,6 +1,14 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { decodeCommand, decodeMessage, offsetMessageIdOfHost } from '@ringledger/protocol'
+import {
+  decodeCommand,
+  decodeMessage,
+  offsetMessageIdOfHost,
+  parseJsonBody,
+  RequestCode,
+  ResponseCode,
+} from '@ringledger/protocol'
+import { defaultTopicConfig } from '@ringledger/store/state'
 import type { TestBroker } from '../../broker-agent-fake.ts'
 import { recorded, replay } from '../../recorded-frames-fake.ts'
 import {
@@ -192,16 +200,63 @@ test('an abandoned transaction can still be committed, once', (t) => {
   assert.deepEqual(delivered(broker), ['silent'])
 })
 
-test('a transaction that outlives the retention is abandoned', (t) => {
+const read = (broker, code, ext = {}) => parseJsonBody(broker.request({ code, ext }).body)
+
+test('check-backs that find no producer do not count, however long it is down', (t) => {
   const broker = transactionLeader(t, { ...SETTINGS, fileReservedTime: 1 })
-  sendHalf(broker, 'old', { CHECK_IMMUNITY_TIME_IN_SECONDS: '999999' })
-  broker.advance(3_600_000)
-  assert.equal(messagesOf(broker, GIVEN_UP).length, 0)
-  for (let second = 0; second < 3; second++) broker.advance(1_000)
-  assert.deepEqual(
-    messagesOf(broker, GIVEN_UP).map(({ body }) => body.toString()),
-    ['old'],
-  )
+  sendHalf(broker, 'paid')
+  broker.advance(2_500)
+  assert.deepEqual(read(broker, RequestCode.GET_PENDING_MESSAGES).unchecked, [])
+  for (let round = 0; round < 20; round++) broker.advance(3_600_000)
+  assert.deepEqual([messagesOf(broker, GIVEN_UP), messagesOf(broker, OP_TOPIC)], [[], []])
+  assert.deepEqual(read(broker, RequestCode.GET_PENDING_MESSAGES).unchecked, [
+    { topic: 'T', producerGroup: 'P', messages: 1, oldestAgeMs: 72_002_500 },
+  ])
+  connectProducer(broker, 2)
+  broker.advance(1_000)
+  const [question] = questions(broker)
+  assert.equal(question.message.properties.get('TRANSACTION_CHECK_TIMES'), '1')
+  assert.equal(end(broker, question, COMMIT, FROM_CHECK), 0)
+  assert.deepEqual(delivered(broker), ['paid'])
+  assert.deepEqual(read(broker, RequestCode.GET_PENDING_MESSAGES).unchecked, [])
+})
+
+test('an operator abandons the transactions of a producer group that has no producer', (t) => {
+  const broker = transactionLeader(t, SETTINGS)
+  for (let at = 0; at < 300; at++) sendHalf(broker, `m${at}`, { PGROUP: at % 3 ? 'P' : 'Other' })
+  connectProducer(broker, 2, 'Other')
+  const code = RequestCode.ABANDON_TRANSACTIONS
+  const rejected = broker.request({ code, ext: { producerGroup: 'Other' } })
+  assert.match(rejected.remark, /a producer of Other is connected/)
+  const first = read(broker, code, { producerGroup: 'P' })
+  const second = read(broker, code, { producerGroup: 'P', fromOffset: `${first.nextOffset}` })
+  assert.deepEqual([first.count + second.count, second.nextOffset], [200, second.endOffset])
+  assert.equal(read(broker, code, { producerGroup: 'P' }).count, 0)
+  assert.equal(messagesOf(broker, GIVEN_UP).length, 200)
+  assert.equal(broker.agent.services.transactions.openCount, 100)
+})
+
+test('the transactions of a deleted topic reach neither a new topic nor its producers', (t) => {
+  const broker = transactionLeader(t, SETTINGS)
+  const { half: silent, msgId } = givenUp(broker)
+  const [open, racing] = ['open', 'racing'].map((body) => sendHalf(broker, body))
+  broker.port.autoCommit = false
+  broker.request({ code: RequestCode.DELETE_TOPIC_IN_BROKER, ext: { topic: 'T' } })
+  assert.equal(end(broker, racing, COMMIT), ResponseCode.TOPIC_NOT_EXIST)
+  broker.port.autoCommit = true
+  broker.port.commit()
+  broker.run()
+  broker.agent.context.topics.create(defaultTopicConfig('T', 2), () => {})
+  broker.run()
+  for (const half of [silent, open]) {
+    assert.equal(end(broker, half, COMMIT), ResponseCode.TOPIC_NOT_EXIST)
+  }
+  assert.equal(broker.request({ code: 323, ext: { msgId } }).code, ResponseCode.TOPIC_NOT_EXIST)
+  assert.deepEqual(read(broker, RequestCode.GET_PENDING_MESSAGES).counts, [])
+  assert.deepEqual(read(broker, RequestCode.GET_ABANDONED_TRANSACTIONS).transactions, [])
+  for (let second = 0; second < 10; second++) broker.advance(1_000)
+  assert.deepEqual([questions(broker), delivered(broker)], [[], []])
+  assert.equal(broker.agent.services.transactions.openCount, 0)
 })
 
 test('the next leader knows how often a producer was asked', (t) => {

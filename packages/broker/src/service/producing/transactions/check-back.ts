@@ -1,7 +1,8 @@
 /**
  * Transaction check-back on the leader: sends CHECK_TRANSACTION_STATE (39) to producers. Each round
  * passes once over the open half messages, a bounded number per duty. Decides when and how often a
- * transaction is checked, and when it is abandoned.
+ * transaction is checked, and when it is abandoned. Invariant: only a check-back that was sent to a
+ * producer counts.
  */
 
 import type { MessageView } from '@ringledger/protocol'
@@ -12,6 +13,7 @@ import { RequestError } from '../../common/context/request.ts'
 import type { QueueView } from '../../common/context/store-view.ts'
 import { MessageAges } from '../../common/messages/message-ages.ts'
 import { type Missing, readWaiting } from '../../common/messages/read-or-repair.ts'
+import { awaitsDeletion, isDiscarded } from '../../common/messages/real-queue.ts'
 import type { ProducingContext } from '../context.ts'
 import { abandoned, hasAbandonedTopic } from './abandoned.ts'
 import {
@@ -20,14 +22,14 @@ import {
   producersToCheck,
   sendCheck,
 } from './check-requests.ts'
-import type { TransactionCompletions } from './completions.ts'
+import type { OnEnded, TransactionCompletions } from './completions.ts'
 import { ownImmunityMs } from './half-message.ts'
 import type { OutcomeLog } from './outcome-log.ts'
+import { UncheckedTally } from './unchecked.ts'
 
 const MAX_PER_DUTY = 64
 /** Backoff after a transaction could not be abandoned. */
 const RETRY_MS = 100
-const HOUR_MS = 3_600_000
 
 /** Transactions that are abandoned because retention wants to delete their half messages. */
 interface Eviction {
@@ -37,6 +39,7 @@ interface Eviction {
 }
 
 export class CheckBack {
+  readonly unchecked: UncheckedTally = new UncheckedTally()
   readonly #context: ProducingContext
   readonly #outcomes: OutcomeLog
   readonly #completions: TransactionCompletions
@@ -109,6 +112,7 @@ export class CheckBack {
     this.#sentBytes = 0
     if (this.#next < this.#roundEnd) return true
     this.#roundEnd = -1
+    this.unchecked.endRound()
     this.#dueMs = nowMs + this.#context.settings.transactionCheckInterval
     return true
   }
@@ -128,7 +132,7 @@ export class CheckBack {
         return
       }
       if (isRead && !this.#completions.isEnding(offset)) {
-        if (!this.#abandon(half, 'because retention is deleting its log segment')) {
+        if (!this.#tryToAbandon(half, 'because retention is deleting its log segment')) {
           eviction.dueMs = nowMs + RETRY_MS
           return
         }
@@ -173,9 +177,7 @@ export class CheckBack {
   }
 
   #isOverdue(half: MessageView): boolean {
-    const { settings } = this.#context
-    const isExpired = this.#ageMs(half) > settings.fileReservedTime * HOUR_MS
-    return isExpired || this.#checksOf(half) >= settings.transactionCheckMax
+    return this.#checksOf(half) >= this.#context.settings.transactionCheckMax
   }
 
   #beginRound(): void {
@@ -188,19 +190,27 @@ export class CheckBack {
   #check(half: MessageView): boolean {
     const { settings, stuck } = this.#context
     const checks = this.#checksOf(half)
-    if (this.#isOverdue(half)) return this.#abandon(half, `after ${checks} checks`)
+    if (isDiscarded(half, this.#context)) {
+      this.#completions.endLost(half.queueOffset)
+      return true
+    }
+    if (this.#isOverdue(half)) return this.#tryToAbandon(half, `after ${checks} checks`)
     const ageMs = this.#ageMs(half) + this.#context.skipped.sinceStoredMs(half.physicalOffset)
     if (ageMs <= (ownImmunityMs(half) ?? settings.transactionTimeOut)) return true
     if (stuck.isInBackoff('checkBack', half)) return true
+    let isSent: boolean
     try {
-      this.#sendCheck(half, checks + 1)
+      isSent = this.#sendCheck(half, checks + 1)
     } catch (error) {
       // It does not count as a check, so the transaction stays open.
       this.#onFailure(error, 'checkBack', half)
       return true
     }
     stuck.onSuccess('checkBack', half)
-    this.#checked.push(half.queueOffset)
+    if (isSent) this.#checked.push(half.queueOffset)
+    else if (ageMs > settings.transactionCheckMax * settings.transactionCheckInterval) {
+      this.unchecked.add(half, ageMs)
+    }
     return true
   }
 
@@ -221,11 +231,12 @@ export class CheckBack {
     return addToCount(before, this.#outcomes.table.checksOf(queueOffset))
   }
 
-  /** The check counts even if no producer is connected, as in RocketMQ. */
-  #sendCheck(half: MessageView, checks: number): void {
+  /** False: no producer is connected. */
+  #sendCheck(half: MessageView, checks: number): boolean {
     const connectionId = this.#producerOf(half)
-    if (connectionId === undefined) return
+    if (connectionId === undefined) return false
     this.#sentBytes += sendCheck(this.#context, connectionId, half, checks)
+    return true
   }
 
   #producerOf(half: MessageView): number | undefined {
@@ -245,20 +256,35 @@ export class CheckBack {
     return [...connections.ids()].find((id) => connections.hostOf(id).equals(bornHost))
   }
 
-  #abandon(half: MessageView, reason: string): boolean {
-    if (!hasAbandonedTopic(this.#context)) return false
-    const { log, stuck } = this.#context
-    if (stuck.isInBackoff('abandonment', half)) return true
+  mayAbandon(half: MessageView): boolean {
+    const { queueOffset } = half
+    if (this.#outcomes.table.hasEnded(queueOffset)) return false
+    if (this.#completions.isEnding(queueOffset)) return false
+    return !isDiscarded(half, this.#context) && !awaitsDeletion(half, this.#context)
+  }
+
+  /** Call `preload` first. @throws RequestError when nothing was written */
+  abandon(half: MessageView, reason: string, onEnded?: OnEnded): void {
     const key = half.properties.get(PropertyName.UNIQ_KEY) ?? `at position ${half.physicalOffset}`
+    this.#completions.end(half, abandoned(half, this.#checksOf(half)), (failure) => {
+      onEnded?.(failure)
+      if (failure !== undefined) return
+      this.#context.log(
+        `abandoned the transaction of message ${key} ${reason}; moved the message to ${SystemTopic.TRANS_CHECK_MAX_TIME}`,
+        'transaction.abandoned',
+        { messageId: key, topic: half.properties.get(PropertyName.REAL_TOPIC) },
+      )
+    })
+  }
+
+  /** Returns false if the half message must be retried. */
+  #tryToAbandon(half: MessageView, reason: string): boolean {
+    // If the creation fails, it is tried again.
+    if (!hasAbandonedTopic(this.#context, () => {})) return false
+    const { stuck } = this.#context
+    if (stuck.isInBackoff('abandonment', half) || !this.mayAbandon(half)) return true
     try {
-      this.#completions.end(half, abandoned(half, this.#checksOf(half)), (failure) => {
-        if (failure !== undefined) return
-        log(
-          `abandoned the transaction of message ${key} ${reason}; moved the message to ${SystemTopic.TRANS_CHECK_MAX_TIME}`,
-          'transaction.abandoned',
-          { messageId: key, topic: half.properties.get(PropertyName.REAL_TOPIC) },
-        )
-      })
+      this.abandon(half, reason)
       stuck.onSuccess('abandonment', half)
       return true
     } catch (error) {

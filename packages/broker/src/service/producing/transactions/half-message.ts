@@ -8,10 +8,12 @@ import {
   MessageSysFlag,
   MessageView,
   PropertyName,
+  ResponseCode,
   SystemTopic,
   transactionType,
 } from '@ringledger/protocol'
 import { messagesWithKey } from '@ringledger/store'
+import { RequestError } from '../../common/context/request.ts'
 import { unitOf } from '../../common/context/store-view.ts'
 import type { OutgoingMessage } from '../../common/messages/put-message.ts'
 import { readStoredMessage, reusedBuffer } from '../../common/messages/read-message.ts'
@@ -55,6 +57,13 @@ export function movedHalf(half: MessageView, topic: string, checks: number): Mes
   const copy = half.copyTo(topic, 0)
   copy.properties.set(PropertyName.TRANSACTION_CHECK_TIMES, String(checks))
   return copy
+}
+
+/** A transaction ends with its topic, even if a new topic has that name. */
+export function deletedTopic({ properties }: MessageView): RequestError {
+  const topic = properties.get(PropertyName.REAL_TOPIC) ?? ''
+  const remark = `topic[${topic}] not exist, or was deleted after the transaction began`
+  return new RequestError(ResponseCode.TOPIC_NOT_EXIST, remark)
 }
 
 /** The half message at a position that a client names; undefined when there is none. See `reusedBuffer`. */

@@ -89,21 +89,6 @@ test('a commit waits for a half message that is on other disks first', (t) => {
   assert.deepEqual(delivered(broker), ['early'])
 })
 
-test('while its topic is deleted, a transaction stays open', (t) => {
-  const broker = transactionLeader(t)
-  const half = sendHalf(broker, 'one')
-  assert.ok(half)
-  const { changes, topics } = broker.agent.context
-  changes.propose({ kind: 'deleteTopic', topic: 'T' }, () => {})
-  broker.run()
-  assert.equal(end(broker, half, COMMIT), 17)
-  topics.create(defaultTopicConfig('T', 1), () => {})
-  broker.run()
-  assert.equal(end(broker, half, COMMIT), 0)
-  const [message] = messagesOf(broker, 'T', 0)
-  assert.equal(message?.body.toString(), 'one', 'the topic has lost its queue')
-})
-
 test('the commit of a migrated half message without a topic is rejected', (t) => {
   const broker = transactionLeader(t)
   assert.ok(sendHalf(broker, 'first'))
@@ -115,7 +100,10 @@ test('the commit of a migrated half message without a topic is rejected', (t) =>
   const commitLogOffset = String(messagesOf(broker, HALF_TOPIC)[1].physicalOffset)
   const ext = { producerGroup: 'P', tranStateTableOffset: '1', commitLogOffset }
   const response = broker.request({ code: 37, ext: { ...ext, commitOrRollback: String(COMMIT) } })
-  assert.deepEqual([response?.code, response?.remark], [17, 'topic[] not exist'])
+  assert.deepEqual(
+    [response?.code, response?.remark],
+    [17, 'topic[] not exist, or was deleted after the transaction began'],
+  )
 })
 
 test('transactions continue when an administrator deletes the half topic', (t) => {
@@ -150,21 +138,6 @@ test('the immunity time does not depend on the clock of the producer', (t) => {
   broker.clock.advance(10_001)
   assert.equal(end(broker, late, COMMIT), 604)
   assert.deepEqual(delivered(broker), ['early'])
-})
-
-test('while its topic is deleted, a transaction stays open', (t) => {
-  const broker = transactionLeader(t)
-  const half = sendHalf(broker, 'one')
-  assert.ok(half)
-  const { changes, topics } = broker.agent.context
-  changes.propose({ kind: 'deleteTopic', topic: 'T' }, () => {})
-  broker.run()
-  assert.equal(end(broker, half, COMMIT), 17)
-  topics.create(defaultTopicConfig('T', 1), () => {})
-  broker.run()
-  assert.equal(end(broker, half, COMMIT), 0)
-  const [message] = messagesOf(broker, 'T', 0)
-  assert.equal(message?.body.toString(), 'one', 'the topic has lost its queue')
 })
 
 test('transactions continue when an administrator deletes the half topic', (t) => {

@@ -18,6 +18,7 @@ import {
   ResponseCode,
   requireExt,
   SystemTopic,
+  type UncheckedTransactions,
 } from '@ringledger/protocol'
 import type { StateRecord } from '@ringledger/store/state'
 import { afterReads } from '../../common/context/after-reads.ts'
@@ -30,6 +31,7 @@ import {
   type Response,
   SUCCESS,
 } from '../../common/context/request.ts'
+import type { Steps } from '../../common/context/sliced-requests.ts'
 import { unitOf } from '../../common/context/store-view.ts'
 import { TermOwner, type TermScope } from '../../common/context/term.ts'
 import { hasId } from '../../common/messages/message-id.ts'
@@ -38,9 +40,10 @@ import { realQueueOf } from '../../common/messages/real-queue.ts'
 import { StatName } from '../../common/stats/stats.ts'
 import type { AnyHandler, ProducingContext } from '../context.ts'
 import { discardAbandoned, listAbandoned, resumeCheck } from './abandoned.ts'
+import { abandonTransactions } from './abandonment-request.ts'
 import { CheckBack } from './check-back.ts'
 import { TransactionCompletions } from './completions.ts'
-import { ownImmunityMs, readHalf, toCommitted } from './half-message.ts'
+import { deletedTopic, ownImmunityMs, readHalf, toCommitted } from './half-message.ts'
 import { OutcomeLog } from './outcome-log.ts'
 
 const COMMIT = MessageSysFlag.TRANSACTION_COMMIT_TYPE
@@ -111,6 +114,7 @@ export class Transactions extends TermOwner<LeaderState> implements BrokerServic
         RequestCode.RESUME_CHECK_HALF_MESSAGE,
         (request: BrokerRequest) => resumeCheck(request, context, onResumed),
       ],
+      [RequestCode.ABANDON_TRANSACTIONS, this.#abandon.bind(this)],
       [RequestCode.GET_ABANDONED_TRANSACTIONS, listAbandoned],
       [RequestCode.DISCARD_ABANDONED_TRANSACTIONS, discardAbandoned],
     ])
@@ -163,6 +167,11 @@ export class Transactions extends TermOwner<LeaderState> implements BrokerServic
   get openCount(): number | undefined {
     const end = this.#context.store.queues.maxOffset(SystemTopic.TRANS_HALF, 0)
     return this.leading?.outcomes.table.countOpen(end)
+  }
+
+  get unchecked(): readonly UncheckedTransactions[] {
+    const hasOpen = (this.openCount ?? 0) > 0
+    return hasOpen ? this.state.checkBack.unchecked.reported : []
   }
 
   /** The end of the log when this leader last resumed or committed an abandoned transaction. */
@@ -251,6 +260,10 @@ export class Transactions extends TermOwner<LeaderState> implements BrokerServic
     if (outcome !== COMMIT && outcome !== ROLLBACK) return SUCCESS
     this.endTransaction(end)
     return undefined
+  }
+
+  *#abandon(request: BrokerRequest): Steps<Response> {
+    return yield* abandonTransactions(request, this.#context, this.leading)
   }
 
   get #isIpv6(): boolean {
@@ -394,10 +407,14 @@ export class Transactions extends TermOwner<LeaderState> implements BrokerServic
   }
 
   #committed(half: MessageView): MessageCopy {
+    const { changes, store } = this.#context
     const target = realQueueOf(half, SystemTopic.TRANS_HALF, this.#context)
-    if (target !== undefined) return toCommitted(half, target.topic, target.queueId)
-    const topic = half.properties.get(PropertyName.REAL_TOPIC) ?? ''
-    throw new RequestError(ResponseCode.TOPIC_NOT_EXIST, `topic[${topic}] not exist`)
+    if (target === undefined) throw deletedTopic(half)
+    const { topic, queueId } = target
+    if (store.state.deletions.covers(topic, half.physicalOffset) || changes.isBeingDeleted(topic)) {
+      throw deletedTopic(half)
+    }
+    return toCommitted(half, topic, queueId)
   }
 }
 
