@@ -263,7 +263,8 @@ test('the page comes as JavaScript that a browser finds whole, and no other file
       seen.add(new URL(name, `http://here${path}`).pathname)
     }
   }
-  assert.ok(seen.has('/library/preact.js') && seen.has('/page/plot.ts'))
+  assert.ok(seen.has('/library/preact.js') && seen.has('/page/views/findings.ts'))
+  assert.equal((await get('/page/views/..%2f..%2fsrc%2findex.ts')).status, 404)
   assert.equal((await get('/page/tsconfig.json')).status, 404)
   assert.equal((await get('/page/..%2f..%2fpackage.json')).status, 404)
 })
@@ -278,7 +279,7 @@ test('what has not changed is not sent again, and the browser can fetch all modu
   const modules = [...page.matchAll(/<link rel="modulepreload" href="([^"]+)">/g)].map(
     ([, path]) => path,
   )
-  assert.ok(modules.includes('/page/main.ts') && modules.includes('/library/preact.js'))
+  assert.ok(modules.includes('/page/views/findings.ts') && modules.includes('/library/preact.js'))
   for (const path of modules) assert.equal((await get(path)).status, 200, path)
 })
 

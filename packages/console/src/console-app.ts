@@ -74,7 +74,7 @@ export function consoleApp(settings: ConsoleSettings, guard: Guard): Hono {
   app.use(etag())
   app.post('/api/*', onlyOwnPage, bodyLimit({ maxSize: MAX_REQUEST_BYTES }))
   app.get('/', (context) => send(context, pageFile('index.html')))
-  app.get('/page/:name', (context) => send(context, pageFile(context.req.param('name'))))
+  app.get('/page/:name{.+}', (context) => send(context, pageFile(context.req.param('name'))))
   app.get('/library/:name', (context) => send(context, libraryFile(context.req.param('name'))))
   for (const add of [addCommands, addTail, addSignIn]) add(app, settings, { signIns, anonymous })
   app.onError((error, context) => errorResponse(error, context, guard))

@@ -5,7 +5,7 @@
  */
 import { readdirSync, readFileSync } from 'node:fs'
 import { stripTypeScriptTypes } from 'node:module'
-import { extname } from 'node:path'
+import { extname, sep } from 'node:path'
 
 export interface PageFile {
   readonly type: string
@@ -16,7 +16,7 @@ export interface PageFile {
 const IS_BUILT = import.meta.url.endsWith('.js')
 const PAGE = new URL('../page/', import.meta.url)
 const HEAD_END = '</head>'
-const NAME = /^[a-z][a-z-]*\.(html|css|ts)$/
+const NAME = /^(views\/)?[a-z][a-z-]*\.(html|css|ts)$/
 const TYPES: Readonly<Record<string, string>> = {
   '.html': 'text/html; charset=utf-8',
   '.css': 'text/css; charset=utf-8',
@@ -55,8 +55,8 @@ export function prepareFiles(): void {
 }
 
 function moduleNames(): string[] {
-  return readdirSync(PAGE)
-    .map((file) => file.replace(/js$/, 'ts'))
+  return readdirSync(PAGE, { recursive: true, encoding: 'utf8' })
+    .map((file) => file.replace(sep, '/').replace(/js$/, 'ts'))
     .filter((file) => file.endsWith('.ts') && NAME.test(file))
 }
 

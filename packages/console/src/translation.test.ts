@@ -6,7 +6,7 @@ import { nodesOf, syntaxTree } from '../../../test/conventions/syntax.ts'
 
 const PAGE = new URL('../page/', import.meta.url)
 const { CHINESE } = await import(new URL('zh-cn.ts', PAGE).href)
-const SOURCES = readdirSync(PAGE)
+const SOURCES = readdirSync(PAGE, { recursive: true })
   .filter((name) => name.endsWith('.ts') && name !== 'zh-cn.ts')
   .map((name) => ({ name, code: readFileSync(new URL(name, PAGE), 'utf8') }))
 /** The same in every language, or values of the protocol that the page does not show. */
@@ -74,7 +74,7 @@ test('every kind of finding has a heading', () => {
   const code = readdirSync(doctor, { recursive: true })
     .filter((name) => name.endsWith('-findings.ts'))
     .map((name) => readFileSync(new URL(name, doctor), 'utf8'))
-  const { code: page } = SOURCES.find(({ name }) => name === 'findings.ts')
+  const { code: page } = SOURCES.find(({ name }) => name.endsWith('findings.ts'))
   const kinds = Array.from(code.join().matchAll(/kind: '(\w+)'/g), ([, kind]) => kind)
   assert.ok(kinds.length > 20)
   assert.deepEqual(

@@ -29,7 +29,9 @@ test('every kind of finding has a case', async () => {
 })
 
 test('every kind of finding is in the manual, and has a heading in the console', () => {
-  const [manual, page] = ['docs/operate/doctor.md', 'packages/console/page/findings.ts'].map(textOf)
+  const [manual, page] = ['docs/operate/doctor.md', 'packages/console/page/views/findings.ts'].map(
+    textOf,
+  )
   const isKnown = (kind: string) => manual.includes(`\`${kind}\``) && page.includes(` ${kind}: '`)
   assert.deepEqual(
     FINDING_KINDS.filter((kind) => !isKnown(kind)),

@@ -1,11 +1,11 @@
 /** A message's timeline: its status in each consumer group, and the events that led there. */
 import type { ComponentChild } from 'preact'
+import { html } from '../html.ts'
+import { t } from '../language.ts'
+import { type Column, renderResponse, table } from '../parts.ts'
+import { exactTime, time } from '../texts.ts'
+import { useResponse } from '../use-response.ts'
 import { type BlockedKey, blockingMessage } from './blocked-keys-view.ts'
-import { html } from './html.ts'
-import { t } from './language.ts'
-import { type Column, renderResponse, table } from './parts.ts'
-import { exactTime, time } from './texts.ts'
-import { useResponse } from './use-response.ts'
 
 interface Outcome {
   readonly status: string

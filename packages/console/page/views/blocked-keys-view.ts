@@ -1,10 +1,10 @@
 /** The blocked keys of an ordered consumer group, each with the message that blocks it. */
 import type { ComponentChild } from 'preact'
-import { confirmChange } from './dialogs.ts'
-import { html } from './html.ts'
-import { t } from './language.ts'
-import { type Column, table } from './parts.ts'
-import { duration, time, whole } from './texts.ts'
+import { confirmChange } from '../dialogs.ts'
+import { html } from '../html.ts'
+import { t } from '../language.ts'
+import { type Column, table } from '../parts.ts'
+import { duration, time, whole } from '../texts.ts'
 
 interface OfQueue {
   readonly topic: string

@@ -1,9 +1,9 @@
 /** The group address of a broker group, and its relay, as the console's host finds them. */
 import type { RelayStatus } from '@ringledger/protocol'
 import type { ComponentChild } from 'preact'
-import { html } from './html.ts'
-import { t } from './language.ts'
-import { whole } from './texts.ts'
+import { html } from '../html.ts'
+import { t } from '../language.ts'
+import { whole } from '../texts.ts'
 
 /** A row of `clusterList --relays`. */
 export interface GroupAddress {

@@ -4,14 +4,14 @@
  */
 import type { ComponentChild } from 'preact'
 import { useState } from 'preact/hooks'
-import { change, type Options } from './cluster-client.ts'
-import { type Field, type Progress, showDialog } from './dialogs.ts'
-import { html } from './html.ts'
-import { type Text, t } from './language.ts'
+import { change, type Options } from '../cluster-client.ts'
+import { type Field, type Progress, showDialog } from '../dialogs.ts'
+import { html } from '../html.ts'
+import { type Text, t } from '../language.ts'
+import { type Column, downNote, renderResponse, table } from '../parts.ts'
+import { time, whole } from '../texts.ts'
+import { useResponse } from '../use-response.ts'
 import type { MessageExcerpt } from './messages-view.ts'
-import { type Column, downNote, renderResponse, table } from './parts.ts'
-import { time, whole } from './texts.ts'
-import { useResponse } from './use-response.ts'
 
 interface Letter extends MessageExcerpt {
   readonly broker: string

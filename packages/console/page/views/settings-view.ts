@@ -1,11 +1,11 @@
 /** The settings page: the brokers' effective settings, and where replicas differ. */
 import type { ComponentChild } from 'preact'
 import { useState } from 'preact/hooks'
-import { html } from './html.ts'
-import { t } from './language.ts'
-import type { Column } from './parts.ts'
-import { type Report, replicaNames, useReplicaReports } from './replica-reports.ts'
-import { type SearchRow, SearchTable } from './search-table.ts'
+import { html } from '../html.ts'
+import { t } from '../language.ts'
+import type { Column } from '../parts.ts'
+import { type Report, replicaNames, useReplicaReports } from '../replica-reports.ts'
+import { type SearchRow, SearchTable } from '../search-table.ts'
 
 /** The response of `getBrokerConfig`: the settings by a replica's address. */
 export type BrokerConfigs = Readonly<Record<string, Readonly<Record<string, string>>>>

@@ -1,9 +1,9 @@
 /** The messages that a consumer group has not received: stranded, expired and skipped ones. */
 import type { ComponentChild } from 'preact'
-import { html } from './html.ts'
-import { t } from './language.ts'
-import { type Column, table } from './parts.ts'
-import { time, whole } from './texts.ts'
+import { html } from '../html.ts'
+import { t } from '../language.ts'
+import { type Column, table } from '../parts.ts'
+import { time, whole } from '../texts.ts'
 
 export interface Account {
   readonly topic: string

@@ -1,11 +1,11 @@
 /** The quotas page: limits, usage and throttling, with the heaviest subjects first. */
 import type { QuotaUsage } from '@ringledger/protocol'
 import type { ComponentChild } from 'preact'
-import { html } from './html.ts'
-import { type Text, t } from './language.ts'
-import { type Column, renderResponse, table } from './parts.ts'
-import { size, whole } from './texts.ts'
-import { useResponse } from './use-response.ts'
+import { html } from '../html.ts'
+import { type Text, t } from '../language.ts'
+import { type Column, renderResponse, table } from '../parts.ts'
+import { size, whole } from '../texts.ts'
+import { useResponse } from '../use-response.ts'
 
 interface Usage extends QuotaUsage {
   readonly broker: string

@@ -2,17 +2,17 @@
 
 import type { ComponentChild } from 'preact'
 import { useMemo, useState } from 'preact/hooks'
-import { Rejection, change as runChange } from './cluster-client.ts'
+import { Rejection, change as runChange } from '../cluster-client.ts'
+import { changedValues, confirmChange, type Field, showDialog, showWarnings } from '../dialogs.ts'
+import { html } from '../html.ts'
+import { t } from '../language.ts'
+import { type Column, keyMetrics, renderResponse, table } from '../parts.ts'
+import { type Pending, pendingLosses, pendingMetrics, uncountedText } from '../pending.ts'
+import { gaps, type Metric, type Summary, SummaryList, totals } from '../summary-list.ts'
+import { size, tenths, time, whole } from '../texts.ts'
+import { useCluster } from '../throughput.ts'
+import { useResponse } from '../use-response.ts'
 import { Readers } from './consumer-groups-view.ts'
-import { changedValues, confirmChange, type Field, showDialog, showWarnings } from './dialogs.ts'
-import { html } from './html.ts'
-import { t } from './language.ts'
-import { type Column, keyMetrics, renderResponse, table } from './parts.ts'
-import { type Pending, pendingLosses, pendingMetrics, uncountedText } from './pending.ts'
-import { gaps, type Metric, type Summary, SummaryList, totals } from './summary-list.ts'
-import { size, tenths, time, whole } from './texts.ts'
-import { useCluster } from './throughput.ts'
-import { useResponse } from './use-response.ts'
 
 const LIST_EVERY_MS = 10_000
 const METRICS: readonly Metric[] = [

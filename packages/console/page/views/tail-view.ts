@@ -1,14 +1,14 @@
 /** The live tail of a topic. Invariant: it keeps only excerpts of the latest messages. */
 import type { ComponentChild } from 'preact'
 import { useRef, useState } from 'preact/hooks'
-import { tail } from './cluster-client.ts'
-import { type Filter, filterFields, filterIn } from './filter-fields.ts'
-import { html } from './html.ts'
-import { t } from './language.ts'
+import { tail } from '../cluster-client.ts'
+import { type Filter, filterFields, filterIn } from '../filter-fields.ts'
+import { html } from '../html.ts'
+import { t } from '../language.ts'
+import { renderResponse, table } from '../parts.ts'
+import { whole } from '../texts.ts'
+import { useLoaded } from '../use-response.ts'
 import { cellsOf, linkTo, MESSAGE_COLUMNS, type MessageExcerpt } from './messages-view.ts'
-import { renderResponse, table } from './parts.ts'
-import { whole } from './texts.ts'
-import { useLoaded } from './use-response.ts'
 
 const EVERY_MS = 1_000
 const MAX_ROWS = 200

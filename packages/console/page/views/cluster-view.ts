@@ -1,16 +1,16 @@
 /** The cluster page: broker groups with their replicas, throughput and send latency. */
 import type { StatusValues, WitnessStatus } from '@ringledger/protocol'
 import type { ComponentChild } from 'preact'
-import { confirmChange } from './dialogs.ts'
+import { confirmChange } from '../dialogs.ts'
+import { html } from '../html.ts'
+import { type Text, t } from '../language.ts'
+import { type Column, failure, renderResponse, table } from '../parts.ts'
+import { Plot } from '../plot.ts'
+import { clock, duration, since, size, tenths, whole } from '../texts.ts'
+import { type BrokerNode, type ReplicaHealth, useCluster } from '../throughput.ts'
+import { useResponse } from '../use-response.ts'
 import { Findings } from './findings.ts'
 import { type GroupAddress, groupAddressLine } from './group-address-line.ts'
-import { html } from './html.ts'
-import { type Text, t } from './language.ts'
-import { type Column, failure, renderResponse, table } from './parts.ts'
-import { Plot } from './plot.ts'
-import { clock, duration, since, size, tenths, whole } from './texts.ts'
-import { type BrokerNode, type ReplicaHealth, useCluster } from './throughput.ts'
-import { useResponse } from './use-response.ts'
 
 /** Apart from the replicas' polls, which a silent group address would delay. */
 const ADDRESSES_EVERY_MS = 5_000

@@ -1,9 +1,9 @@
 /** The dialogs that create, change and delete users and ACL entries, on all broker groups. */
 import type { ComponentChild } from 'preact'
-import type { Options } from './cluster-client.ts'
-import { changedValues, confirmChange, type Field } from './dialogs.ts'
-import { html } from './html.ts'
-import { t } from './language.ts'
+import type { Options } from '../cluster-client.ts'
+import { changedValues, confirmChange, type Field } from '../dialogs.ts'
+import { html } from '../html.ts'
+import { t } from '../language.ts'
 
 export interface User {
   readonly username: string

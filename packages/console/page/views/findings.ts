@@ -2,12 +2,12 @@
 
 import type { ComponentChild } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
+import { confirmChange } from '../dialogs.ts'
+import { html } from '../html.ts'
+import { type Text, t } from '../language.ts'
+import { renderResponse } from '../parts.ts'
+import { useResponse } from '../use-response.ts'
 import { deadLettersLink } from './dead-letters-view.ts'
-import { confirmChange } from './dialogs.ts'
-import { html } from './html.ts'
-import { type Text, t } from './language.ts'
-import { renderResponse } from './parts.ts'
-import { useResponse } from './use-response.ts'
 
 interface Finding {
   readonly kind: string

@@ -1,10 +1,10 @@
 /** The producers page: the connected producers of all broker groups. */
 import type { ComponentChild } from 'preact'
-import { html } from './html.ts'
-import { t } from './language.ts'
-import type { Column } from './parts.ts'
-import { type Report, useReplicaReports } from './replica-reports.ts'
-import { SearchTable } from './search-table.ts'
+import { html } from '../html.ts'
+import { t } from '../language.ts'
+import type { Column } from '../parts.ts'
+import { type Report, useReplicaReports } from '../replica-reports.ts'
+import { SearchTable } from '../search-table.ts'
 
 interface Producer {
   readonly group: string

@@ -1,12 +1,12 @@
 /** The users page: the users and ACLs of each cluster. No response to it contains a secret key. */
 import type { ComponentChild } from 'preact'
-import { html } from './html.ts'
-import { t } from './language.ts'
-import { type Column, downNote, renderResponse } from './parts.ts'
-import { type SearchRow, SearchTable } from './search-table.ts'
+import { html } from '../html.ts'
+import { t } from '../language.ts'
+import { type Column, downNote, renderResponse } from '../parts.ts'
+import { type SearchRow, SearchTable } from '../search-table.ts'
+import { type BrokerNode, useCluster } from '../throughput.ts'
+import { useResponse } from '../use-response.ts'
 import type { BrokerConfigs } from './settings-view.ts'
-import { type BrokerNode, useCluster } from './throughput.ts'
-import { useResponse } from './use-response.ts'
 import {
   type AclEntry,
   aclButtons,

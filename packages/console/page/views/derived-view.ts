@@ -1,9 +1,9 @@
 /** The canary lanes of a consumer group, or its broadcasting consumers. */
 import type { ComponentChild } from 'preact'
-import { html } from './html.ts'
-import { t } from './language.ts'
-import { type Column, table } from './parts.ts'
-import { whole } from './texts.ts'
+import { html } from '../html.ts'
+import { t } from '../language.ts'
+import { type Column, table } from '../parts.ts'
+import { whole } from '../texts.ts'
 
 interface Place {
   readonly topic: string

@@ -4,16 +4,16 @@
  */
 import type { ComponentChild } from 'preact'
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
-import type { Options } from './cluster-client.ts'
-import { confirmChange } from './dialogs.ts'
-import { filterFields, filterIn } from './filter-fields.ts'
-import { html } from './html.ts'
-import { t } from './language.ts'
-import { readable } from './message-body.ts'
-import { type Column, renderResponse, table } from './parts.ts'
-import { exactTime, time, whole } from './texts.ts'
+import type { Options } from '../cluster-client.ts'
+import { confirmChange } from '../dialogs.ts'
+import { filterFields, filterIn } from '../filter-fields.ts'
+import { html } from '../html.ts'
+import { t } from '../language.ts'
+import { readable } from '../message-body.ts'
+import { type Column, renderResponse, table } from '../parts.ts'
+import { exactTime, time, whole } from '../texts.ts'
+import { useResponse } from '../use-response.ts'
 import { TimelineView } from './timeline-view.ts'
-import { useResponse } from './use-response.ts'
 
 /** What a row of a list needs. */
 export interface MessageExcerpt {
