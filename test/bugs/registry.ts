@@ -17,6 +17,7 @@ import { GRAY } from './sets/gray.ts'
 import { GROWTH } from './sets/growth.ts'
 import { HISTORY } from './sets/history.ts'
 import { HOLDS } from './sets/holds.ts'
+import { KEPT } from './sets/kept.ts'
 import { KEYS } from './sets/keys.ts'
 import { LINEAR } from './sets/linear.ts'
 import { LOG } from './sets/log.ts'
@@ -45,6 +46,7 @@ export const BUGS: readonly Bug[] = [
   SLOTS,
   POPS,
   HOLDS,
+  KEPT,
   KEYS,
   NAMES,
   GRAY,

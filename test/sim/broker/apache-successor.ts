@@ -76,8 +76,7 @@ export class ApacheSuccessor {
       const { topic, group, queueId, offsets } = messages
       const end = resumesAt(messages)
       const passed = offsets.findLast((offset, at) => offset < end && (doneMask & (1 << at)) === 0)
-      // docs/concepts/overview.md: "segments expire after `fileReservedTime` (72 hours), consumed
-      // or not"
+      // docs/concepts/overview.md: "expired segments are deleted, consumed or not"
       ensure(
         passed === undefined || passed < this.#broker.store.queues.minOffset(topic, queueId),
         `after the consumer offset, Apache's broker would lose offset ${passed} of queue ${queueId} for ${group}`,

@@ -20,6 +20,7 @@ import { keepDisksFull } from './full-disks.ts'
 import { GrayEpisode } from './gray/episode.ts'
 import { balanceGroupAddress, restartOneByOne } from './group-address.ts'
 import { History, QueueReader, Topic } from './history.ts'
+import { releaseHolders, SlowConsumer } from './kept-log.ts'
 import { KeyClients } from './keys/key-clients.ts'
 import { WINDOW } from './limits.ts'
 import type { NameServers } from './name-servers.ts'
@@ -34,6 +35,7 @@ import { Procedures } from './procedures.ts'
 import { FAR_MS, LITE_TOPICS, Producers } from './producers.ts'
 import { type PullConsumer, startPullConsumers } from './pull-consumers.ts'
 import { QuotaTenant } from './quota-tenant.ts'
+import { hasDefaultRetention } from './retention-modes.ts'
 import { brokerNameOf, type Scenario } from './settings.ts'
 import type { Wires } from './sockets.ts'
 import { StalledClients } from './stalled-clients.ts'
@@ -155,6 +157,7 @@ export class BrokerGroup implements Cluster {
     const pulls = startPullConsumers(this)
     const others = [new PopConsumers(this), new OrderedConsumers(this), new LockingConsumers(this)]
     const models = [operator, producers, ...pulls, ...others]
+    if (hasDefaultRetention(this.scenario)) new SlowConsumer(this)
     operator.start()
     await this.#endure(models, stalled)
     this.#checkReplicas(operator, pulls)
@@ -379,6 +382,7 @@ export class BrokerGroup implements Cluster {
       disk.shownUsedRatio = UsedRatio.EXPIRED
     }
     await this.#await(() => {
+      releaseHolders(this.leader)
       for (const { name, disk, settings, store } of this.members) {
         const segments = disk.list(settings.storePathDLedgerCommitLog).length
         const snapshotsBytes = Math.max(

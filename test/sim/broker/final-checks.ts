@@ -58,8 +58,7 @@ export function unrepairedIn(
 export function checkIndex(name: string, store: BrokerStore, history: History): void {
   for (const topic of Object.values(Topic)) {
     for (const { position, sent } of QUEUE_IDS.flatMap((id) => history.unitsOf(topic, id))) {
-      // docs/concepts/overview.md: "segments expire after `fileReservedTime` (72 hours), consumed
-      // or not"
+      // docs/concepts/overview.md: "expired segments are deleted, consumed or not"
       if (position < store.logFirstPosition) continue
       for (const key of [sent?.properties.UNIQ_KEY, sent?.properties.KEYS]) {
         if (key === undefined) continue

@@ -178,9 +178,8 @@ export class History {
     { position }: { readonly position: number },
     below: number = this.deletedBelow,
   ): boolean {
-    // Every exemption for a deleted message rests on these two.
-    // docs/concepts/overview.md: "segments expire after `fileReservedTime` (72 hours), consumed or
-    // not"
+    // Every exemption for a deleted message rests on these two, which need a setting.
+    // docs/concepts/overview.md: "expired segments are deleted, consumed or not"
     // docs/guarantees.md: "Above 85% the oldest messages are deleted, even if they are neither
     // expired nor consumed"
     return position < below

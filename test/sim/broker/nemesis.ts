@@ -16,6 +16,7 @@ import {
 import { Ending } from '../ending.ts'
 import type { Environment } from './environment.ts'
 import type { Task } from './event-loop.ts'
+import { backdateSegments } from './kept-log.ts'
 import type { SimNode } from './node.ts'
 import { type Fault, pick } from './settings.ts'
 import type { SimWitness } from './witness.ts'
@@ -61,6 +62,12 @@ export class Nemesis {
     this.#world.say('nemesis', `${fault} at ${node.name} for ${lastsMs} ms`)
     this.#world.count('faults')
     this.#faults[fault](node, lastsMs)
+  }
+
+  /** The replica deletes as much of its log as its settings allow. */
+  #press(node: SimNode, lastsMs: number): void {
+    backdateSegments(node, this.#world)
+    this.#set(node.disk, 'shownUsedRatio', UsedRatio.FORCED, 0, lastsMs)
   }
 
   #strikeWitness(witness: SimWitness): void {
@@ -176,9 +183,7 @@ export class Nemesis {
     },
     transfer: (node) => this.#transfer(node),
     retention: (node, lastsMs) => {
-      for (const { disk } of this.#random() < 0.5 ? [node] : this.#world.nodes) {
-        this.#set(disk, 'shownUsedRatio', UsedRatio.FORCED, 0, lastsMs)
-      }
+      for (const one of this.#random() < 0.5 ? [node] : this.#world.nodes) this.#press(one, lastsMs)
     },
     lagBehindRetention: () => {
       const { loop, nodes } = this.#world
@@ -186,9 +191,7 @@ export class Nemesis {
       const node = pick(this.#random, nodes)
       this.#lagsUntilMs = loop.nowMs + LAG_MS
       node.stop(Ending.kill, LAG_MS)
-      for (const { disk } of this.#others(node)) {
-        this.#set(disk, 'shownUsedRatio', UsedRatio.FORCED, 0, LAG_MS)
-      }
+      for (const other of this.#others(node)) this.#press(other, LAG_MS)
     },
     lostDisk: () => this.#loseDisk(this.#victim),
     lostFiles: (node, lastsMs) => {

@@ -12,6 +12,7 @@ import { ensure } from '../failure.ts'
 import { messagesIn, pullRequest, sendRequest } from '../requests.ts'
 import type { Environment, Model } from './environment.ts'
 import { nameOf, QUEUE_IDS, type Sent, TOLERANCE_MS, Topic } from './history.ts'
+import { hasDefaultRetention } from './retention-modes.ts'
 import { brokerNameOf, pick } from './settings.ts'
 
 const CONSUMERS = 2
@@ -53,11 +54,12 @@ export class PopConsumers implements Model {
   }
 
   missing(): string | undefined {
-    const { history } = this.#world
+    const { history, scenario } = this.#world
+    const mayLose = !hasDefaultRetention(scenario)
     // docs/concepts/delivery.md: "reaches every subscribed consumer group within the retention
     // period"
     const lost = QUEUE_IDS.flatMap((queueId) => history.unitsOf(Topic.MIXED, queueId)).find(
-      (unit) => !this.#consumed.has(unit.sent as Sent) && !history.isDeleted(unit),
+      (unit) => !this.#consumed.has(unit.sent as Sent) && !(mayLose && history.isDeleted(unit)),
     )
     if (lost === undefined) return undefined
     const what = this.#leases.has(lost.sent as Sent) ? 'never returns' : 'is never popped'

@@ -16,6 +16,7 @@ import { ensure } from '../failure.ts'
 import { messagesIn, pullRequest, sendRequest } from '../requests.ts'
 import type { Environment, Model } from './environment.ts'
 import { QUEUE_IDS, type Sent, Topic, type Unit } from './history.ts'
+import { hasDefaultRetention } from './retention-modes.ts'
 import { pick } from './settings.ts'
 
 interface Filter {
@@ -52,6 +53,8 @@ export class PullConsumer implements Model {
   readonly #offered = new Set<number>()
   readonly #sentBack: Unit[] = []
   #offset: number
+  /** The highest offset so far. It has seen the messages below. */
+  #reachedOffset = 0
   /** Until then a commit without a response may still take effect, after a later one. */
   #doubtUntilMs = 0
 
@@ -159,8 +162,11 @@ export class PullConsumer implements Model {
       const isSkipped = !got.includes(unit) && this.#filter.passes(unit.sent)
       // docs/concepts/delivery.md: "reaches every subscribed consumer group within the retention
       // period"
-      ensure(!isSkipped || history.isDeleted(unit), `${name} misses ${unit.sent.name}`)
+      const mayLose = offset < this.#reachedOffset || !hasDefaultRetention(this.#world.scenario)
+      const isExcused = mayLose && history.isDeleted(unit)
+      ensure(!isSkipped || isExcused, `${name} misses ${unit.sent.name}`)
     }
+    this.#reachedOffset = Math.max(this.#reachedOffset, next)
     this.#offset = next
     return got
   }

@@ -17,6 +17,7 @@ import { ensure } from '../failure.ts'
 import { messagesIn } from '../requests.ts'
 import type { Environment } from './environment.ts'
 import { type Exchange, nameOf, type Sent, TOLERANCE_MS, Topic } from './history.ts'
+import { SLOW } from './kept-log.ts'
 import type { SimNode } from './node.ts'
 import { LITE_GROUP } from './ordered-consumers.ts'
 
@@ -138,6 +139,8 @@ export class Timelines {
     }
     for (const outcome of groups) {
       const { group, status } = outcome
+      // It commits offsets without reading, so no model knows its deliveries.
+      if (group === SLOW) continue
       this.#world.count(status === 'UNKNOWN' ? 'unknownStatuses' : 'knownStatuses')
       if (status === 'WAITING' && this.#mayFollowConsumers(sent, group)) continue
       const agrees =

@@ -174,7 +174,11 @@ function ordinaryScriptOf(seed: number): string[] {
   const history = setup.includes('bucket')
     ? '{|-a +tiered.retention.time=90d|-a +tiered.retention.time=90d}'
     : ''
-  const lines = [setup, fill(`mqadmin updateTopic ${C} -t T -r {2|4|4} -w {2|4|4} ${history}`)]
+  const byAge = !setup.includes('configured') && seed % 3 === 1 ? ' byAge' : ''
+  const lines = [
+    setup + byAge,
+    fill(`mqadmin updateTopic ${C} -t T -r {2|4|4} -w {2|4|4} ${history}`),
+  ]
   const hasLite = random() < 0.1
   const all = [...STEPS, ...(hasLite ? LITE_STEPS : [])].flatMap(([weight, template]) => {
     return Array<string>(weight).fill(template)

@@ -16,7 +16,7 @@ const OVERVIEW = 'docs/concepts/overview.md'
 export const Exemptions = {
   logRetention: {
     page: OVERVIEW,
-    sentence: 'whose segments expire after `fileReservedTime` (72 hours), consumed or not',
+    sentence: 'expired segments are deleted, consumed or not',
     countedAs: 'expired',
   },
   fullDisk: {

@@ -38,6 +38,7 @@ export function scenariosOf(step: Step): Scenario[] {
   const { threads, enableRetryTopicV2, followersTakeSends, maxHashSlotNum } = drawn.broker
   const broker = {
     ...{ threads, enableRetryTopicV2, followersTakeSends, maxHashSlotNum, networkThreads: 1 },
+    ...(step.has('byAge') && { cleanFileForciblyEnable: false, deleteUnconsumedEnable: true }),
     ...(step.has('configured') && configuredSettings()),
     brokerClusterName: CLUSTER,
     mappedFileSizeCommitLog: SEGMENT_BYTES,

@@ -3,6 +3,7 @@
  * features from a seed's number, so naming a seed's default features gives the same run.
  */
 import { seededRandom } from '@ringledger/base'
+import { withRetentionMode } from '../retention-modes.ts'
 import { ordinaryScenariosOf, type Scenario } from '../settings.ts'
 import { withTinyBudget } from '../stalled-clients.ts'
 import {
@@ -60,7 +61,7 @@ function variantFeaturesOf(seed: number): Features {
 
 /** One for each broker group. */
 export function groupScenariosOf(seed: number, features = defaultFeaturesOf(seed)): Scenario[] {
-  const scenarios = variedScenariosOf(seed, features)
+  const scenarios = variedScenariosOf(seed, features).map((one) => withRetentionMode(one, features))
   return features.includes('stalled') ? scenarios.map(withTinyBudget) : scenarios
 }
 

@@ -80,8 +80,7 @@ export class Orders implements Model {
 
   missing(): string | undefined {
     if (this.#sendingCount > 0) return 'a producer does not get its last response'
-    // docs/concepts/overview.md: "segments expire after `fileReservedTime` (72 hours), consumed
-    // or not"
+    // docs/concepts/overview.md: "expired segments are deleted, consumed or not"
     const deletedBelow = this.deletedBelow()
     for (const { name, position } of this.acknowledged) {
       if (name.startsWith('rollback') || position < deletedBelow) continue

@@ -27,6 +27,9 @@ export function isKeptFor(context: Context, queue: QueueView, group: string): bo
   // Such a topic passes its consumers all the time, and limits by itself what they keep.
   const config = store.state.topics.get(topic)
   if (config !== undefined && retentionMs(config) !== undefined) return true
+  // In a queue without an offset it starts at its creation, and has missed none of the older ones.
+  const startsAtCreation = store.state.groups.get(group)?.creation !== undefined
+  if (startsAtCreation && offsets.query(topic, group, queue.queueId) < 0) return true
   // An offset that has expired counts again once it moves. Its consumer group may be long dead.
   return offsets.missed.newlyExpired(queue, group) === 0
 }

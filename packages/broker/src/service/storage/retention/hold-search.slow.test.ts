@@ -196,6 +196,18 @@ for (const [name, begin] of Object.entries(READERS)) {
   })
 }
 
+test('a created consumer group keeps a queue without an offset from its creation on', (t) => {
+  const broker = popLeader(t, { ...AGING, accessMessageInMemoryMaxRatio: 0 })
+  send(broker, 'older', 'A', 1)
+  grow(broker)
+  assert.equal(updateGroup(broker, 'G', {}).code, 0)
+  commit(broker, 'G', 0)
+  send(broker, 'newer', 'A', 1)
+  const held = grow(broker)
+  assert.equal(expire(broker), held)
+  assert.deepEqual(consumeAll(broker, { initMode: '1' }), ['newer'])
+})
+
 test('an open transaction is kept, even when the reserve is used up', (t) => {
   const broker = popLeader(t, AGING)
   grow(broker)
