@@ -35,8 +35,8 @@ export type RequestKind =
 
 /**
  * `forwarded`: only the leader executes it. Other replicas queue it during an election, and forward
- * it. That is needed for what clients send by a stale route, to the replica that stored a message
- * or through the failover alias, and for the changes that RocketMQ's tools send to every broker.
+ * it. That is needed for what clients send by a stale route or to the replica that stored a
+ * message, and for the changes that RocketMQ's tools send to every broker.
  * `leader`: a follower rejects it. It belongs to its connection, or its tool finds the leader.
  */
 export type RequestServer = 'any' | 'forwarded' | 'leader' | 'name server'
