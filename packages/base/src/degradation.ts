@@ -35,11 +35,6 @@ export function isDegradation(value: unknown): value is Degradation {
   return ALL_DEGRADATIONS.includes(value as Degradation)
 }
 
-/** Replicas and tools up to 0.5.0 do not know these two, which travel in a further field. */
-export function releasedCause(cause: Degradation): Degradation {
-  return cause === 'blocked_dispatch' || cause === 'restoring' ? 'slow_dispatch' : cause
-}
-
 /** Whether the replica responds late or never. With the other causes it still serves reads. */
 export function isSlow(cause: Degradation | undefined): boolean {
   return cause !== undefined && cause !== 'disk_full' && cause !== 'no_name_server'

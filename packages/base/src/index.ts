@@ -51,7 +51,6 @@ export {
   isDegradation,
   isSlow,
   lagLimitMs,
-  releasedCause,
 } from './degradation.ts'
 export {
   DISK_LEVEL_EFFECTS,

@@ -129,8 +129,6 @@ export interface Scenario {
   /** Half of the sends are of this kind, so that they meet each other and the faults. */
   readonly favouriteKind: (typeof FAVOURITE_KINDS)[number]
   readonly invisibleMs: number
-  /** When a replica does not announce the `pops` record. */
-  readonly olderReplicas?: 'always' | 'at times' | undefined
   /** The share of requests that go to any replica while faults last, whatever the route says. */
   readonly strayRate: number
   /** Timer messages, sent at once, that outlive the retention period. */
@@ -217,8 +215,9 @@ export function ordinaryScenariosOf(seed: number, features: Features): Scenario[
   const hasHistory = features.includes('tiered')
   const random = seededRandom(Math.imul(seed, 0x165667b1) ^ 0x71e2ed)
   const popsRandom = seededRandom(Math.imul(seed, 0x27d4eb2f) ^ 0x909)
-  const older = pick(popsRandom, ['always', 'at times', 'at times', 'at times'] as const)
-  const olderReplicas = popsRandom() < 1 / 3 ? older : undefined
+  // The recorded seeds of planted bugs depend on the limits that follow these two draws.
+  popsRandom()
+  popsRandom()
   const limits = {
     ...first.limits,
     ...drawLimits(popsRandom, POPS_LIMITS),
@@ -228,7 +227,7 @@ export function ordinaryScenariosOf(seed: number, features: Features): Scenario[
   }
   const { workloads, busyGroups } = drawClients(seed, groups)
   const intervals = { flushMs, flushBytes, syncMs }
-  const common = { usesWebAssembly, ...intervals, hasUsers, limits, workloads, olderReplicas }
+  const common = { usesWebAssembly, ...intervals, hasUsers, limits, workloads }
   return all.map((own) => {
     const hasOwnClients = !own.scales && busyGroups.includes(own.group)
     const scenario = { ...own, ...common, hasOwnClients, tiering: undefined }

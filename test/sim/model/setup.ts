@@ -62,7 +62,6 @@ export function scenariosOf(step: Step): Scenario[] {
     ...{ seed, group, groups, members, nodes: members, hasWitness, broker, limits },
     ...{ rawNetwork: false, lossRate: 0, duplicateRate: 0, maxDelaySlots: 0, maxReadMs: 0 },
     hasUsers: step.has('users'),
-    olderReplicas: step.has('older') ? (drawn.olderReplicas ?? 'at times') : undefined,
     backup: hasBucket ? drawn.backup : undefined,
     tiering: hasBucket ? drawn.tiering : undefined,
   }))

@@ -47,10 +47,7 @@ const TABLE_FILES: Readonly<Record<VersionName, string>> = {
 }
 const DISCARDED = 'discarded'
 const APPLIED = 'appliedPosition'
-/**
- * 0.2.0 would delete segments that are in no pack yet. It does not know this name, so it applies
- * the records of its log again, and halts at the first one about history.
- */
+/** The name of that field in the stored files, once a topic has had a history. */
 const APPLIED_WITH_HISTORY = 'appliedPositionWithHistory'
 const OWNER_ONLY = 0o600
 const ROWS_PER_STEP = 100

@@ -139,7 +139,7 @@ export interface OpenWork {
     readonly checkpoints: OpenCheckpoints | undefined
     /** Undefined on a follower. */
     readonly prefetch: PrefetchView | undefined
-    /** Calls back when a leader of any release could continue the open pops, or at a failover. */
+    /** Calls back when even Apache's broker could continue the open pops, or at a failover. */
     prepareStop(onDone: () => void): void
     /** Leader only. Ends the unordered pops of these queues without a redelivery. */
     abandon(isMeant: (queue: GroupQueue) => boolean): void
