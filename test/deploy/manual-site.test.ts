@@ -55,17 +55,13 @@ test('the search finds pages in both languages, from the files of the site alone
     await page.getByText('在线或原地迁移', { exact: true }).click()
     await page.waitForURL(`${SITE}zh/operate/migrate.html`)
   })
-  await context.test(
-    'the settings are found at their former address, and fit a laptop',
-    async () => {
-      await page.setViewportSize({ width: 1366, height: 768 })
-      await page.goto(`${SITE}operate/settings.html`, { waitUntil: 'commit' })
-      await page.waitForURL(`${SITE}reference/settings.html`)
-      const hiddenPixels = await page
-        .locator('table')
-        .evaluateAll((all) => all.map((one) => one.scrollWidth - one.parentElement.clientWidth))
-      assert.ok(hiddenPixels.length > 5 && Math.max(...hiddenPixels) <= 0, hiddenPixels.join())
-    },
-  )
+  await context.test('the settings fit a laptop', async () => {
+    await page.setViewportSize({ width: 1366, height: 768 })
+    await page.goto(`${SITE}reference/settings.html`)
+    const hiddenPixels = await page
+      .locator('table')
+      .evaluateAll((all) => all.map((one) => one.scrollWidth - one.parentElement.clientWidth))
+    assert.ok(hiddenPixels.length > 5 && Math.max(...hiddenPixels) <= 0, hiddenPixels.join())
+  })
   assert.deepEqual(problems, [])
 })

@@ -13,7 +13,7 @@ import { ROOT } from '../support/run-command.ts'
 const CHECKOUT = '/opt/ringledger'
 const COMPILE_CACHE = '/var/cache/node'
 const IMAGE_ENV = {
-  PATH: `${CHECKOUT}/bin:${CHECKOUT}/node_modules/.bin:/usr/bin:/bin`,
+  PATH: `${CHECKOUT}/bin:/opt:/usr/bin:/bin`,
   HOME: '/home/node',
   NODE_COMPILE_CACHE: COMPILE_CACHE,
 }
@@ -51,6 +51,8 @@ export function makeImage(root: string, checkout: string, etc: string): void {
   fs.chmodSync(cache, 0o1777)
   bind(cache, COMPILE_CACHE, 'rw')
   for (const path of ['/usr', '/bin', '/lib', '/lib64'].filter(fs.existsSync)) bind(path, path)
+  // The host's /usr/bin may have an older one.
+  bind(process.execPath, '/opt/node')
   bind('/dev', '/dev', 'rw')
   bind(etc, '/etc')
   // Without the lock file, `bin` runs the built package, as in the real image.
