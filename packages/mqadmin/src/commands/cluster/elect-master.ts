@@ -92,7 +92,7 @@ async function electInGroup(
       admin.forget(address)
     }
   }
-  // The leader may be merely busy, with followers that are too old to forward the request.
+  // The leader may be merely busy, with no follower to forward the request.
   return await electAt(admin, { address: leaderOf(group), group }, options, checks)
 }
 
