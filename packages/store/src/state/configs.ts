@@ -19,6 +19,11 @@ export type ConsumerGroupConfig = SubscriptionGroupConfig & {
    */
   isTransient?: true
   /**
+   * Its remoting consumers broadcast when they last ran. A record without this field leaves it as
+   * it is, and a release that does not know it drops it.
+   */
+  isBroadcasting?: boolean
+  /**
    * The end of the log and the wall time when an operator created it. Only the record that creates
    * the consumer group sets it. A release that does not know this field drops it.
    */
@@ -115,7 +120,7 @@ export function defaultConsumerGroupConfig(groupName: string): ConsumerGroupConf
 
 /** The configuration as tools see it, and as the record of an operator's change has it. */
 export function asPermanent(stored: ConsumerGroupConfig): ConsumerGroupConfig {
-  const { isTransient, creation, ...config } = stored
+  const { isTransient, isBroadcasting, creation, ...config } = stored
   return config
 }
 
@@ -170,6 +175,7 @@ export function readConsumerGroupConfig(value: unknown): ConsumerGroupConfig | s
     return `consumer group ${groupName}: unknown groupRetryPolicy`
   config.groupRetryPolicy = storable(config.groupRetryPolicy, POLICY_DEPTH) as GroupRetryPolicy
   if (value.isTransient === true) config.isTransient = true
+  if (typeof value.isBroadcasting === 'boolean') config.isBroadcasting = value.isBroadcasting
   const { position, atMs } = isObject(value.creation) ? value.creation : {}
   if (isCount(position) && isCount(atMs)) config.creation = { position, atMs }
   const isEndless = config.retryMaxTimes < 0 || config.retryMaxTimes > ENDLESS_RETRIES

@@ -510,14 +510,18 @@ export class ReplicatedState {
   }
 }
 
-/** No change moves the point at which a consumer group starts, or gives an existing one a point. */
+/**
+ * No change moves the point at which a consumer group starts, or gives an existing one a point. An
+ * operator's change says nothing about how its consumers read.
+ */
 function changedGroup(
   known: ConsumerGroupConfig | undefined,
   config: ConsumerGroupConfig,
 ): ConsumerGroupConfig {
   if (known === undefined) return config
-  const { creation: _, ...changed } = config
-  return known.creation === undefined ? changed : { ...changed, creation: known.creation }
+  const { creation: _, isBroadcasting = known.isBroadcasting, ...changed } = config
+  const { creation } = known
+  return { ...changed, ...(creation && { creation }), ...(isBroadcasting && { isBroadcasting }) }
 }
 
 function accessProblem(record: AccessRecord, { users, quotas }: LatestTables): string | undefined {

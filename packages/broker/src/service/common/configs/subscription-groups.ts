@@ -33,7 +33,7 @@ export interface SubscriptionGroupsDependencies {
   readonly clock: Clock
   readonly table: ReadonlyMap<string, ConsumerGroupConfig>
   readonly derived: Pick<DerivedGroups, 'baselineOf'>
-  readonly changes: Pick<StateChanges, 'propose'>
+  readonly changes: Pick<StateChanges, 'latest' | 'propose'>
   readonly settings: Pick<NodeSettings, 'autoCreateSubscriptionGroup' | 'enableLmq'>
   readonly role: RoleView
 }
@@ -76,9 +76,22 @@ export class SubscriptionGroups {
     if (known !== undefined) return known
     const config = this.wouldBe(group)
     const mayExpire = isTransient && this.#dependencies.derived.baselineOf(group) === undefined
-    if (config !== undefined) this.#create(mayExpire ? { ...config, isTransient } : config)
+    if (config !== undefined) this.#create(mayExpire ? { ...config, isTransient, isBroadcasting: true } : config)
     else if (groupNameProblem(group) === undefined) this.#noteRejection(group)
     return config
+  }
+
+  /**
+   * Stores whether the consumer group's remoting consumers broadcast, so that every later leader
+   * knows it. After a failure, the next heartbeat tries again.
+   */
+  storeModel(group: string, isBroadcasting: boolean): void {
+    const { changes, role, table } = this.#dependencies
+    if (!role.serving || isBroadcasting === (table.get(group)?.isBroadcasting === true)) return
+    const latest = changes.latest.groups.get(group)
+    if (latest === undefined || latest.isBroadcasting === isBroadcasting) return
+    if (isBroadcasting && !latest.consumeBroadcastEnable) return
+    changes.propose({ kind: 'group', config: { ...latest, isBroadcasting } }, () => {})
   }
 
   /** It does not exist, and a consumer cannot create it. */

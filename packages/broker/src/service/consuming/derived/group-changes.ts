@@ -18,6 +18,7 @@ import { existingPopRetryTopics } from '../../common/topics/pop-retry-topics.ts'
 import { type LagContext, refreshLag, topicLag } from '../backlog/consumer-lag.ts'
 import type { Needs } from '../context.ts'
 import { FOR_KEY_ORDER } from '../groups/members/presence.ts'
+import { broadcastsByRemoting } from '../groups/members/message-model.ts'
 
 export type GroupChangeContext = LagContext & Needs<'consumers' | 'subscriptionGroups'>
 
@@ -26,7 +27,7 @@ export function checkDerivation(
   config: ConsumerGroupConfig,
   context: GroupChangeContext,
 ): ConsumerGroupConfig {
-  const { consumers, store, subscriptionGroups } = context
+  const { store, subscriptionGroups } = context
   const { groupName: group, consumeEnable } = config
   const current = subscriptionGroups.get(group)
   const inherited = store.state.derived.baselineOf(group) && subscriptionGroups.wouldBe(group)
@@ -39,7 +40,7 @@ export function checkDerivation(
     if (names.some(isOwn)) requireOwnConfig(store.state, group)
     return { ...inherited, consumeEnable }
   }
-  if (lanePropertyOf(config) && !lanePropertyOf(current) && consumers.of(group).isBroadcasting) {
+  if (lanePropertyOf(config) && !lanePropertyOf(current) && broadcastsByRemoting(context, group)) {
     throw invalid(
       `the attribute ${LANE_PROPERTY} is rejected: the consumers of ${group} are broadcasting`,
     )

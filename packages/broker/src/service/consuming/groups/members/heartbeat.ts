@@ -112,6 +112,8 @@ export function joinConsumerGroups(
       // As in RocketMQ, the heartbeat succeeds, and pulls report the missing consumer group.
       if (config === undefined) return
       if (registerConsumer(heartbeat, member, fingerprint, context)) changed = true
+      const { isBroadcasting } = context.consumers.of(heartbeat.name)
+      context.subscriptionGroups.storeModel(heartbeat.name, isBroadcasting)
       const retryTopic = retryTopicConfig(config)
       if (retryTopic !== undefined && context.topics.get(retryTopic.topicName) === undefined) {
         missing.push(retryTopic)

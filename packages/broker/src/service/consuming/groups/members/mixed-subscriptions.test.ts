@@ -170,6 +170,41 @@ test('the offsets of a broadcasting consumer group cannot be moved, also after i
   must(broker, RequestCode.INVOKE_BROKER_TO_RESET_OFFSET, RESET)
 })
 
+test('every later leader knows that a consumer group broadcasts, until it no longer does', (t) => {
+  const endings = {
+    'a clustering consumer': (broker) => {
+      beat(broker, 3, { T: '*' })
+      broker.disconnect(3)
+    },
+    'a pop without a heartbeat': (broker) => pop(broker),
+    'the operator': (broker) =>
+      must(broker, 200, {}, JSON.stringify({ groupName: 'G', consumeBroadcastEnable: false })),
+  }
+  for (const [name, end] of Object.entries(endings)) {
+    const broker = popLeader(t)
+    const configure = () => must(broker, 200, {}, JSON.stringify({ groupName: 'G' }))
+    const restart = (term) => {
+      broker.restart(true)
+      broker.lead(term)
+    }
+    const reset = { code: RequestCode.INVOKE_BROKER_TO_RESET_OFFSET, ext: RESET }
+    produce(broker, 'm')
+    configure()
+    beat(broker, 2, { T: '*' }, 'BROADCASTING')
+    configure()
+    restart(2)
+    assert.match(broker.request(reset).remark, /G is broadcasting/, name)
+    const body = JSON.stringify({ topic: 'T', consumerGroup: 'G', mode: 'POP' })
+    const mode = broker.request({ code: RequestCode.SET_MESSAGE_REQUEST_MODE, body })
+    assert.match(mode.remark, /G is broadcasting, so its consumers always pull/)
+    const shown = must(broker, RequestCode.GET_SUBSCRIPTIONGROUP_CONFIG, { group: 'G' })
+    assert.doesNotMatch(String(shown.body), /isBroadcasting/)
+    end(broker)
+    restart(3)
+    assert.equal(broker.request(reset).code, 0, name)
+  }
+})
+
 test('a reset for a consumer group that may be broadcasting says so', (t) => {
   const broker = popLeader(t)
   const remarkOfReset = (group) => {

@@ -16,8 +16,9 @@ import {
 } from '@ringledger/protocol'
 import { requireOwnConfig } from '../../../common/configs/derived-configs.ts'
 import { requireServing, respondWhenApplied } from '../../../common/context/change-responses.ts'
-import { bodyObject, RequestError } from '../../../common/context/request.ts'
+import { bodyObject, invalid, RequestError } from '../../../common/context/request.ts'
 import type { Handler } from '../../context.ts'
+import { broadcastsByRemoting } from './message-model.ts'
 import { withRequestMode } from './request-mode.ts'
 
 /** In the order of Apache's enum. */
@@ -46,7 +47,7 @@ export const handleConsumerList: Handler<'clock' | 'consumers' | 'rebalanceNotif
 
 /** Sets whether a consumer group pulls or pops the messages of a topic. */
 export const handleSetRequestMode: Handler<
-  'respond' | 'changes' | 'guard' | 'log' | 'role' | 'store' | 'subscriptionGroups' | 'topics'
+  'respond' | 'changes' | 'consumers' | 'guard' | 'log' | 'role' | 'store' | 'subscriptionGroups' | 'topics'
 > = (request, context) => {
   requireServing(context)
   const body = bodyObject(request)
@@ -73,6 +74,9 @@ export const handleSetRequestMode: Handler<
       'BAD_REQUEST',
       '"mode" must be PULL or POP, and "popShareQueueNum" an integer',
     )
+  }
+  if (mode === 'POP' && broadcastsByRemoting(context, name)) {
+    throw invalid(`the consumer group ${name} is broadcasting, so its consumers always pull`)
   }
   const config = withRequestMode(group, topic, { mode, shareCount })
   return respondWhenApplied(request.ticket, context, [{ kind: 'group', config }])

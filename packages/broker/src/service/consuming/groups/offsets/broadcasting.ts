@@ -6,26 +6,25 @@
 import { broadcastsToReaders, ResponseCode } from '@ringledger/protocol'
 import { RequestError } from '../../../common/context/request.ts'
 import type { Needs } from '../../context.ts'
+import { broadcastsByRemoting } from '../members/message-model.ts'
 
 /** @throws RequestError */
-export function requireOffsetsOnBroker(
-  { consumers, subscriptionGroups }: Needs<'consumers' | 'subscriptionGroups'>,
-  group: string,
-): void {
-  if (broadcastsToReaders(subscriptionGroups.get(group))) {
+export function requireOffsetsOnBroker(context: Needs<'consumers' | 'subscriptionGroups'>, group: string): void {
+  if (broadcastsToReaders(context.subscriptionGroups.get(group))) {
     throw new RequestError(
       ResponseCode.SYSTEM_ERROR,
       `the consumer group ${group} is broadcasting, so each consumer has its own offsets, which ` +
         'cannot be moved. A gRPC consumer that restarts continues at the end of the queues',
     )
   }
-  if (!consumers.of(group).isBroadcasting) return
+  if (!broadcastsByRemoting(context, group)) return
   // With CONSUMER_NOT_ONLINE, RocketMQ's tools would write the offsets themselves.
   throw new RequestError(
     ResponseCode.SYSTEM_ERROR,
     `the consumer group ${group} is broadcasting, so each consumer keeps its own offsets. To ` +
       'replay or skip messages, stop each consumer, delete its local offsets (Java: ' +
-      '~/.rocketmq_offsets), and start it with consumeFromWhere set to the wanted position',
+      '~/.rocketmq_offsets), and start it with consumeFromWhere set to the wanted position. If ' +
+      'its next consumers will not broadcast, say so first: mqadmin updateSubGroup with -d false',
   )
 }
 

@@ -174,6 +174,11 @@ export function checkPoll(
   )
   const nowMs = context.clock.monotonicMs()
   context.consumers.notePopClient(client, group, subscription, nowMs)
+  // Those that pop without heartbeats have replaced the broadcasting consumers.
+  if (config.isBroadcasting && context.consumers.registered(group) === undefined) {
+    context.consumers.history.noteModel(group, false)
+    context.subscriptionGroups.storeModel(group, false)
+  }
   const isOfQueue = sqsTopicOf(config) === topicName
   const deadlineMs = nowMs + waitMs
   return { group: poll.reader ?? group, topic, queueId, subscription, deadlineMs, isOfQueue }
