@@ -226,7 +226,7 @@ async function measureAll(): Promise<void> {
   sendToMany()
   await measureRequest({ code: Code.DELETE_CONSUMER_OFFSETS, ext: { group: 'G9', topic: 'T' } })
   await measureRequest({ code: Code.DELETE_TOPIC_IN_BROKER, ext: { topic: 'T' } })
-  const clone = { groupName: 'G9', cleanOffset: 'true' }
+  const clone = { groupName: 'G9', cleanOffset: 'true', force: 'true' }
   await measureRequest({ code: Code.DELETE_SUBSCRIPTIONGROUP, ext: clone }, '(all topics)')
   // Only without that topic does the response fit into a frame.
   await measureRequest({ code: Code.GET_BROKER_CONSUME_STATS })

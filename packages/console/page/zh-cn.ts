@@ -22,9 +22,13 @@ export const CHINESE = {
     'broker.conf 中定义的用户会在重启后重新创建。',
   'ACL entries': 'ACL 条目',
   Backoff: '重试间隔',
+  'Delete it anyway; they create it again with default settings':
+    '仍然删除；消费者会用默认配置重新创建它',
   'delivery failed': '投递失败',
   'delivery failed, sent back for retry': '投递失败，已退回重试',
+  'Do not delete it': '不删除',
   'from {initial} to {max}, multiplied by {factor}': '从 {initial} 到 {max}，倍数为 {factor}',
+  'If its consumers run': '如果它的消费者仍在运行',
   'Invalid Deny entry': '无效的拒绝条目',
   'ACL files differ': 'ACL 文件不一致',
   Actions: '操作',

@@ -33,7 +33,7 @@ export const MODEL: Bug[] = bugSet('model', { oracle: 'model', seeds: 200 }, [
     edits: [
       [
         'packages/mqadmin/src/commands/consumers/consumer-group-removal.ts',
-        'retryCheck(ask, progress, FOR_STOPPED_CONSUMERS)',
+        'retryCheck(ask, progress, patience)',
         'ask()',
       ],
     ],

@@ -158,7 +158,7 @@ export class Operator implements Model {
     const wasCreated = this.#exists.delete(group)
     this.#exists.delete(topic)
     const topicDeletion = { code: RequestCode.DELETE_TOPIC_IN_BROKER, ext: { topic } }
-    const ext = { groupName: group, cleanOffset: true }
+    const ext = { groupName: group, cleanOffset: true, force: true }
     const groupDeletion = { code: RequestCode.DELETE_SUBSCRIPTIONGROUP, ext }
     if (await this.#succeeds(topicDeletion, topic)) this.#exists.set(topic, false)
     if ((await this.#succeeds(groupDeletion, group)) && wasCreated) this.#exists.set(group, false)

@@ -93,7 +93,7 @@ export class StalledClients {
     for (const { socket } of this.#stalled) socket.destroy()
     // Their open pops would keep the log from expiring.
     for (const groupName of GROUPS) {
-      const ext = { groupName, cleanOffset: true }
+      const ext = { groupName, cleanOffset: true, force: true }
       await this.#client.insist({ code: RequestCode.DELETE_SUBSCRIPTIONGROUP, ext })
     }
     await this.#client.insist({ code: RequestCode.DELETE_TOPIC_IN_BROKER, ext: { topic: TOPIC } })

@@ -41,13 +41,13 @@ export async function afterAdvisedWait<Result>(
 }
 
 /**
- * `deleteRunning GROUP`, right after it has consumed. docs/concepts/ordering.md: the broker rejects
- * the deletion of a consumer group in key order "while consumers are connected".
+ * `deleteRunning GROUP`, right after it has consumed. docs/operate/topics.md: "A consumer group
+ * is not deleted while its consumers run".
  */
 export async function deleteRunning(sites: readonly Site[], service: Service | undefined) {
   for (const site of sites.filter((one) => service?.servedAt.has(one))) {
     const groupName = service?.group as string
-    if (site.model.groupConfigs.get(groupName)?.attributes['order.level'] !== 'key') continue
+    if ((await site.readGroup(groupName)) === undefined) continue
     const request = { code: RequestCode.DELETE_SUBSCRIPTIONGROUP, ext: { groupName } }
     const { code } = await site.admin.ask(site.broker.address, request)
     const isKept = code === ResponseCode.INVALID_PARAMETER && (await site.readGroup(groupName))

@@ -50,7 +50,7 @@ export class Operator {
     await this.#services.get(stopped ?? '')?.stop(this.#sites)
     if (step.verb === 'batch') await deleteInBatch(this.#cluster, this.#sites, step)
     const { exitCode, output } = await this.#mqadmin(step.words)
-    const isPrevented = exitCode !== 0 && output.includes('is in key order')
+    const isPrevented = exitCode !== 0 && output.includes('while its consumers run')
     ensure(!isPrevented, `stopped consumers prevent a deletion: ${output}`)
     await this.#cluster.settle()
     for (const site of this.#targetsOf(step)) {

@@ -415,6 +415,16 @@ function settingButtons(
   const drop = {
     title: t('Delete {name}?', { name: group }),
     text: t('Its offsets and dead letters are also deleted.'),
+    fields: [
+      {
+        name: 'running',
+        label: t('If its consumers run'),
+        choices: [
+          ['keep', t('Do not delete it')],
+          ['force', t('Delete it anyway; they create it again with default settings')],
+        ],
+      },
+    ] satisfies Field[],
     action: t('Delete'),
     isDanger: true,
     done: () => {
@@ -427,7 +437,11 @@ function settingButtons(
       ...settings(changedValues(change.fields, values), config),
     }))
   const onDelete = (): void =>
-    confirmChange('deleteSubGroup', drop, () => ({ ...place, removeOffset: true }))
+    confirmChange('deleteSubGroup', drop, ({ running }) => ({
+      ...place,
+      removeOffset: true,
+      force: running === 'force',
+    }))
   return html`
     <button onClick=${onChange}>${t('Change')}</button>
     <button class="danger" onClick=${onDelete}>${t('Delete')}</button>`

@@ -280,6 +280,36 @@ test('deleteSubGroup deletes the group, its retry topic and its dead letters', a
   assert.equal(broker.asked(215).length, 2)
 })
 
+test('deleteSubGroup asks every broker group first, and says what a late rejection has left', async (t) => {
+  const remark = 'consumer group G cannot be deleted while its consumers run: some are connected'
+  const cluster = await FakeCluster.start()
+  t.after(() => cluster.close())
+  let isKnownEarly = true
+  const unlessForced = ({ ext }) => (ext.force === 'true' ? { code: 0 } : { code: 29, remark })
+  const idle = await cluster.addBroker('broker-a', 0, ['T'], [[207, () => ({ code: 0 })]])
+  const used = await cluster.addBroker(
+    'broker-b',
+    0,
+    ['T'],
+    [
+      [203, (request) => (isKnownEarly ? unlessForced(request) : { code: 206 })],
+      [207, unlessForced],
+    ],
+  )
+  const remove = (...more) => cluster.run('deleteSubGroup', '-c', 'RaftCluster', '-g', 'G', ...more)
+  const [dry, rejected] = [await remove('--dryRun'), await remove()]
+  assert.deepEqual([dry.code, rejected.code, idle.asked(207), used.asked(207)], [0, 1, [], []])
+  for (const text of [dry.out, rejected.err]) assert.ok(text.includes(remark), text)
+  assert.equal((await remove('--force')).code, 0)
+  isKnownEarly = false
+  const late = await remove()
+  assert.equal(late.code, 1)
+  assert.match(
+    late.err,
+    new RegExp(`incomplete.*applied on ${idle.address}.*left: ${used.address}`, 's'),
+  )
+})
+
 test('skipAccumulatedMessage moves the group to the end of its queues', async (t) => {
   const body = Buffer.from(
     '{"offsetTable":{{"brokerName":"broker-a","queueId":1,"topic":"Cap54Order"}:9}}',

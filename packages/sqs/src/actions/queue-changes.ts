@@ -132,7 +132,7 @@ async function retentionOf(queue: Queue, change: attributes.Change, services: Se
   const most = attributes.retentionSecondsOf(queue.parts, services.cluster, false)
   if (seconds > most) throw reject(`at most ${most}, which is the brokers' fileReservedTime`)
   const isOwn = await ownsTopic(queue, services)
-  if (seconds === current && (seconds === most || !isOwn)) return ''
+  if (seconds === current && !isOwn) return ''
   if (!isOwn) throw reject(`${current}, because the topic ${queue.topic} is not the queue's alone`)
   if (seconds <= MAX_RETENTION_COUNT) return `+${attributes.RETENTION_TIME}=${seconds}s`
   if (seconds % 60 === 0) return `+${attributes.RETENTION_TIME}=${seconds / 60}m`
@@ -226,7 +226,8 @@ export function deleteQueue(
       await changeEach(queue, caller, services, () => ofTopic)
       await deleteRoutes(services.cluster.admin, services.cluster.name as string, [topic])
     }
-    const ext = { groupName, cleanOffset: true }
+    // As in SQS, a queue may be deleted under its receivers. They do not create it again.
+    const ext = { groupName, cleanOffset: true, force: true }
     const ofGroup = { code: RequestCode.DELETE_SUBSCRIPTIONGROUP, ext }
     await changeEach(queue, caller, services, (part) => isOfQueue(part) && ofGroup)
   })

@@ -206,7 +206,7 @@ async function popAll(world: TieredWorld, client: SimClient, owed: Stored[]): Pr
     return missing.size === 0
   })
   // An open pop would be redelivered at any later time.
-  const ext = { groupName: Group.DRILL, cleanOffset: true }
+  const ext = { groupName: Group.DRILL, cleanOffset: true, force: true }
   await client.insist({ code: RequestCode.DELETE_SUBSCRIPTIONGROUP, ext })
   await client.insist(createGroup(Group.DRILL))
 }

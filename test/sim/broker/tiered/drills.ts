@@ -109,7 +109,7 @@ async function outage(parts: DrillParts): Promise<void> {
 /** Its open pops would be redelivered at any later time. */
 async function recreateDrillGroup({ world }: DrillParts): Promise<void> {
   const admin = world.newClient('outageAdmin', ADMIN)
-  const ext = { groupName: Group.DRILL, cleanOffset: true }
+  const ext = { groupName: Group.DRILL, cleanOffset: true, force: true }
   await admin.insist({ code: RequestCode.DELETE_SUBSCRIPTIONGROUP, ext })
   await admin.insist(createGroup(Group.DRILL))
 }

@@ -242,7 +242,7 @@ export class QueuesSequence {
 
   async #recreate(queue: Queue): Promise<void> {
     await this.#awaitTimers(queue)
-    await this.#cluster.administer(`deleteSubGroup -g ${queue.name} -r true`)
+    await this.#cluster.administer(`deleteSubGroup -g ${queue.name} -r true --force`)
     await this.#cluster.administer(`deleteTopic -t ${queue.name}`)
     queue.messages = []
     await this.#create(queue)

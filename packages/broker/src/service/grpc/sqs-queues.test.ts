@@ -209,7 +209,7 @@ for (const kind of Object.keys(KINDS)) {
     const broker = queue(t, 'a0', kind)
     receive(broker)
     const waiting = poll(broker, 10, 5_000)
-    const ext = { groupName: 'G', cleanOffset: 'true' }
+    const ext = { groupName: 'G', cleanOffset: 'true', force: 'true' }
     assert.equal(broker.request({ code: Code.DELETE_SUBSCRIPTIONGROUP, ext }).code, 0)
     send(broker, 'b0')
     for (const [{ status }] of [waiting(), poll(broker)()]) {

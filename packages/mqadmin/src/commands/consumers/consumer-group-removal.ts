@@ -1,10 +1,11 @@
 /** deleteSubGroup and skipAccumulatedMessage: delete a consumer group, or skip its backlog. */
 
 import { pushAll } from '@ringledger/base'
-import { dlqTopicOf, RequestCode, retryTopicOf } from '@ringledger/protocol'
+import { dlqTopicOf, RequestCode, ResponseCode, retryTopicOf } from '@ringledger/protocol'
 import type { Admin } from '../../client/admin.ts'
 import { changeBrokers, changeEach, changeInSteps, type OnDone } from '../../client/change.ts'
 import { type AdminCommand, ON_BROKERS, OPTION, trueOrFalse } from '../../client/command.ts'
+import { type AdminError, RejectedError } from '../../client/errors.ts'
 import { answerOf, factOrDenial } from '../../client/fact.ts'
 import { amount } from '../../client/text.ts'
 import {
@@ -33,13 +34,19 @@ interface DeleteOptions extends LossOptions {
   readonly brokerAddr?: string
   readonly clusterName?: string
   readonly removeOffset?: boolean
+  readonly force?: boolean
 }
 
-/** A leader needs up to 60 s to be sure that the consumers in key order have stopped. */
-const FOR_STOPPED_CONSUMERS: Patience = {
-  limitMs: 65_000,
-  pauseMs: SAMPLE_INTERVAL_MS,
-  mayPass: ({ message }) => message.includes('is in key order, and cannot be deleted'),
+/** A leader needs up to 60 s to be sure that consumers without heartbeats have stopped. */
+function forStoppedConsumers(): Patience {
+  const startMs = performance.now()
+  const mayPass = ({ message }: AdminError): boolean => {
+    // A consumer that has made a request since the command began still runs.
+    const silentS = Number(/last request of one was (\d+) s ago/.exec(message)?.[1] ?? Number.NaN)
+    if (1_000 * (silentS + 2) < performance.now() - startMs) return false
+    return /cannot be deleted.*try again/i.test(message)
+  }
+  return { limitMs: 65_000, pauseMs: SAMPLE_INTERVAL_MS, mayPass }
 }
 
 export const deleteSubGroup: AdminCommand<DeleteOptions> = {
@@ -53,11 +60,15 @@ export const deleteSubGroup: AdminCommand<DeleteOptions> = {
       description: 'true: also delete its offsets (default: false)',
       parse: trueOrFalse,
     },
+    {
+      flags: '--force',
+      description: 'even while its consumers run, which create it again with default settings',
+    },
     ...LOSS_OPTIONS,
   ],
   example: 'deleteSubGroup -c RaftCluster -g my_group -r true',
   async run(admin, options, progress) {
-    const { groupName, clusterName, removeOffset = false } = options
+    const { groupName, clusterName, removeOffset = false, force = false } = options
     const targets = await leadersOf(admin, options)
     const { counts, uncounted } = await unconsumedOf(admin, targets, options)
     const skipped = skippedView(counts, undefined, uncounted)
@@ -65,17 +76,27 @@ export const deleteSubGroup: AdminCommand<DeleteOptions> = {
     if (clusterName !== undefined) {
       pushAll(losses, await deletionWarnings(admin, targets, dlqTopicOf(groupName), options))
     }
+    const patience = forStoppedConsumers()
+    const patiently = <Result>(ask: () => Promise<Result>): Promise<Result> =>
+      progress ? retryCheck(ask, progress, patience) : ask()
+    if (options.dryRun === true) {
+      const obstacle = await obstacleAt(admin, targets, options)
+      if (obstacle !== undefined) losses.push(obstacle.message)
+    } else if (targets.length > 1) {
+      // A rejection at the last broker group must not leave the others without the consumer group.
+      await patiently(async () => {
+        const obstacle = await obstacleAt(admin, targets, options)
+        if (obstacle !== undefined) throw obstacle
+      })
+    }
     const preview = announceLosses(losses, options, progress)
     if (preview !== undefined) return preview
     const deadLetters =
       clusterName === undefined ? 0 : await deadLettersOf(admin, targets, groupName)
     // RocketMQ 4 uses a different field name.
-    const ext = { groupName, cleanOffset: removeOffset, removeOffset }
-    await changeEach(targets, (address) => {
-      const ask = () =>
-        admin.invokeBroker(address, { code: RequestCode.DELETE_SUBSCRIPTIONGROUP, ext })
-      return progress ? retryCheck(ask, progress, FOR_STOPPED_CONSUMERS) : ask()
-    })
+    const ext = { groupName, cleanOffset: removeOffset, removeOffset, ...(force && { force }) }
+    const request = { code: RequestCode.DELETE_SUBSCRIPTIONGROUP, ext }
+    await changeEach(targets, (address) => patiently(() => admin.invokeBroker(address, request)))
     const { topics, kept } = await changeInSteps((done) => {
       done(`deleted ${groupName} on ${targets.join(', ')}`)
       return deleteOwnTopics(admin, targets, options, done)
@@ -95,6 +116,24 @@ export const deleteSubGroup: AdminCommand<DeleteOptions> = {
       sections: [{ kind: 'text', text }, ...skipped.sections],
     }
   },
+}
+
+/** The first broker's reason to reject the deletion. The deletion itself reports other failures. */
+async function obstacleAt(
+  admin: Admin,
+  addresses: readonly string[],
+  { groupName: consumerGroup, force = false }: DeleteOptions,
+): Promise<AdminError | undefined> {
+  const ext = { consumerGroup, checkDeletion: true, force }
+  const request = { code: RequestCode.GET_CONSUMER_CONNECTION_LIST, ext }
+  const facts = await Promise.all(
+    addresses.map((address) => factOrDenial(admin.invokeBroker(address, request))),
+  )
+  return facts
+    .flatMap((fact) => (fact.kind === 'rejected' ? fact.error : []))
+    .find(
+      (error) => error instanceof RejectedError && error.code === ResponseCode.INVALID_PARAMETER,
+    )
 }
 
 async function deleteOwnTopics(

@@ -332,7 +332,7 @@ test('offsets that were not written yet do not bring a deleted group back', (t) 
   t.after(() => broker.close())
   const ext = { consumerGroup: GROUP, topic: TOPIC, queueId: '1', commitOffset: '1' }
   broker.request({ code: 15, ext, oneWay: true })
-  const deletion = { groupName: GROUP, cleanOffset: 'true' }
+  const deletion = { groupName: GROUP, cleanOffset: 'true', force: 'true' }
   assert.equal(broker.request({ code: 207, ext: deletion })?.code, 0)
   broker.advance(1_000)
   assert.equal(broker.agent.context.offsets.query(TOPIC, GROUP, 1), -1)

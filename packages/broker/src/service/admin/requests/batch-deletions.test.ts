@@ -26,7 +26,10 @@ for (const [code, list, table, used, type] of [
   [5002, 'topicList', 'topics', 'T', 'Topic'],
   [5003, 'groupNameList', 'groups', 'G', 'Group'],
 ]) {
-  const request = (names) => ({ code, body: JSON.stringify({ [list]: names, cleanOffset: true }) })
+  const request = (names) => ({
+    code,
+    body: JSON.stringify({ [list]: names, cleanOffset: true, force: true }),
+  })
 
   test(`${code} deletes each name as a single request does, or none if one is invalid`, (t) => {
     const broker = withRetry(t)
@@ -56,7 +59,7 @@ for (const [code, list, table, used, type] of [
 test('5003 keeps offsets and retries without cleanOffset', (t) => {
   const broker = withRetry(t)
   const { state } = broker.store
-  assert.equal(broker.request({ code: 5003, body: '{"groupNameList":["G"]}' }).code, 0)
+  assert.equal(broker.request({ code: 5003, body: '{"groupNameList":["G"],"force":true}' }).code, 0)
   const kept = [state.groups.has('G'), state.hasOffsets('T', 'G'), state.topics.has('%RETRY%G_T')]
   assert.deepEqual(kept, [false, true, true])
 })

@@ -18,7 +18,7 @@ const DELETIONS = {
   topic: { code: RequestCode.DELETE_TOPIC_IN_BROKER, ext: { topic: 'T' } },
   'consumer group': {
     code: RequestCode.DELETE_SUBSCRIPTIONGROUP,
-    ext: { groupName: 'G', cleanOffset: 'true' },
+    ext: { groupName: 'G', cleanOffset: 'true', force: 'true' },
   },
 }
 
@@ -152,7 +152,10 @@ for (const [what, deletion] of Object.entries(DELETIONS)) {
 test('a consumer group that is deleted without its offsets keeps its open pops', (t) => {
   const broker = leader(t)
   pop(broker)
-  succeeds(broker, { code: RequestCode.DELETE_SUBSCRIPTIONGROUP, ext: { groupName: 'G' } })
+  succeeds(broker, {
+    code: RequestCode.DELETE_SUBSCRIPTIONGROUP,
+    ext: { groupName: 'G', force: 'true' },
+  })
   broker.advance(11_000)
   assert.deepEqual(texts(pop(broker)), ['a', 'b', 'c'])
 })

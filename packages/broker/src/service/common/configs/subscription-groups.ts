@@ -76,7 +76,8 @@ export class SubscriptionGroups {
     if (known !== undefined) return known
     const config = this.wouldBe(group)
     const mayExpire = isTransient && this.#dependencies.derived.baselineOf(group) === undefined
-    if (config !== undefined) this.#create(mayExpire ? { ...config, isTransient, isBroadcasting: true } : config)
+    if (config !== undefined)
+      this.#create(mayExpire ? { ...config, isTransient, isBroadcasting: true } : config)
     else if (groupNameProblem(group) === undefined) this.#noteRejection(group)
     return config
   }

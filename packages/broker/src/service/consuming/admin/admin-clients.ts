@@ -22,6 +22,7 @@ import { isDeletedGroup } from '../backlog/deleted-groups.ts'
 import type { AnyHandler, Handler, Needs, SlicedHandler } from '../context.ts'
 import { mixedSubscriptions } from '../groups/members/mixed-subscriptions.ts'
 import type { Subscription } from '../groups/members/subscription.ts'
+import { checkGroupDeletion, type DeletionContext } from './group-deletion.ts'
 
 export function subscriptionData(subscription: Subscription): SubscriptionData {
   return {
@@ -44,10 +45,18 @@ function connectionsOf(members: Iterable<Member>, context: Needs<'connections'>)
   }))
 }
 
-export const handleConsumerConnections: Handler<
-  'connections' | 'consumers' | 'openWork' | 'store'
-> = ({ ext }, context) => {
+/**
+ * With `checkDeletion`, it fails as the consumer group's deletion would. A flag of that request
+ * could not ask, because a broker that does not know the flag would delete.
+ */
+export const handleConsumerConnections: Handler<'connections' | 'role' | keyof DeletionContext> = (
+  { ext },
+  context,
+) => {
   const name = requireExt(ext, 'consumerGroup')
+  if (extBool(ext, 'checkDeletion', false) && context.role.serving) {
+    checkGroupDeletion(name, extBool(ext, 'force', false), context)
+  }
   const { members, mode, subscriptions } = context.consumers.of(name)
   if (mode === undefined) {
     throw new RequestError(

@@ -47,18 +47,11 @@ import { jsonResponse, Lazy } from '../../common/context/sliced-json.ts'
 import type { Steps } from '../../common/context/sliced-requests.ts'
 import { poppedTopicOf, popRetryTopicsOf } from '../../common/topics/pop-retry-topics.ts'
 import type { AnyHandler, Handler, Needs, SlicedHandler } from '../context.ts'
-import {
-  checkDerivation,
-  checkDerivedDeletion,
-  type GroupChangeContext,
-} from '../derived/group-changes.ts'
-import {
-  checkGroupDeletion,
-  checkOrderLevel,
-  type OrderLevelContext,
-} from '../groups/members/order-level.ts'
+import { checkDerivation, type GroupChangeContext } from '../derived/group-changes.ts'
+import { checkOrderLevel, type OrderLevelContext } from '../groups/members/order-level.ts'
 import { copiedModesIn, requestModesIn } from '../groups/members/request-mode.ts'
 import { hasOtherUser, noteGroupDeletion } from '../groups/retry-owners.ts'
+import { checkGroupDeletion, type DeletionContext, requireNoConsumers } from './group-deletion.ts'
 
 const MAX_GROUPS_PER_REQUEST = 10_000
 
@@ -103,7 +96,13 @@ export const handleUpdateConsumerGroupList: SlicedHandler<
   return SUCCESS
 }
 
-type DeletionNeeds = 'changes' | 'role' | keyof ChangeContext
+type DeletionNeeds = 'role' | keyof DeletionContext
+
+interface Deletion {
+  readonly cleanOffset: boolean
+  /** RocketMQ's tools cannot ask for it. */
+  readonly isForced: boolean
+}
 
 /** Deleting an unknown consumer group succeeds. Version 4 tools name the flag `removeOffset`. */
 export const handleDeleteConsumerGroup: SlicedHandler<DeletionNeeds> = function* (
@@ -113,9 +112,9 @@ export const handleDeleteConsumerGroup: SlicedHandler<DeletionNeeds> = function*
   requireServing(context)
   const cleanOffset = extBool(ext, 'cleanOffset', extBool(ext, 'removeOffset', false))
   const group = requireExt(ext, 'groupName')
-  checkGroupDeletion(group, context)
-  checkDerivedDeletion(group, context)
-  yield* deleteBatch([group], cleanOffset, context)
+  const isForced = extBool(ext, 'force', false)
+  checkGroupDeletion(group, isForced, context)
+  yield* deleteBatch([group], { cleanOffset, isForced }, context)
   return SUCCESS
 }
 
@@ -124,21 +123,22 @@ const handleDeleteConsumerGroupList: SlicedHandler<DeletionNeeds> = function* (r
   const body = bodyObject(request)
   const groups = namesListedIn(body, 'groupNameList')
   const cleanOffset = booleanMember(body, 'cleanOffset', false)
+  const isForced = booleanMember(body, 'force', false)
   // An invalid name rejects the whole list.
   for (const group of groups) {
     const rejection = context.changes.rejectionOf({ kind: 'deleteGroup', group, cleanOffset })
     if (rejection !== undefined) throw changeError(rejection)
-    checkGroupDeletion(group, context)
-    checkDerivedDeletion(group, context)
+    checkGroupDeletion(group, isForced, context)
     yield
   }
-  for (const batch of batchesOf(groups)) yield* deleteBatch(batch, cleanOffset, context)
+  for (const batch of batchesOf(groups))
+    yield* deleteBatch(batch, { cleanOffset, isForced }, context)
   return SUCCESS
 }
 
 function* deleteBatch(
   groups: readonly string[],
-  cleanOffset: boolean,
+  deletion: Deletion,
   context: Needs<DeletionNeeds>,
 ): Steps {
   const { derived } = context.store.state
@@ -148,22 +148,24 @@ function* deleteBatch(
   const ofBaselines = others.filter(isBaseline).flatMap((group) => [...derived.namedAfter(group)])
   // Lanes go with their baseline. Their offsets would leave spans for a later lane of that name.
   const lanes = [...groups.filter(isLane), ...ofBaselines]
-  if (lanes.length > 0) yield* deleteGroups(lanes, true, context)
+  if (lanes.length > 0) yield* deleteGroups(lanes, { ...deletion, cleanOffset: true }, context)
   const retriesOf = (lane: string): StateRecord | undefined =>
     ownRetryTopicDeletion(retryTopicOf(lane), lane, context)
   if (ofBaselines.length > 0) yield* applied(ofBaselines, retriesOf, context)
-  if (others.length > 0) yield* deleteGroups(others, cleanOffset, context)
+  if (others.length > 0) yield* deleteGroups(others, deletion, context)
 }
 
 function* deleteGroups(
   groups: readonly string[],
-  cleanOffset: boolean,
+  { cleanOffset, isForced }: Deletion,
   context: Needs<DeletionNeeds>,
 ): Steps {
   // Without its offsets, a new consumer group would get all POP retries of this one. The tools
   // delete only its pull retry topic.
   const retryOwners = new Map<string, string>()
   const deletionOf = (group: string): StateRecord | undefined => {
+    // A consumer may have started since the first check.
+    if (!isForced) requireNoConsumers(group, context)
     noteGroupDeletion(context, group)
     context.subscriptionGroups.forgetRejections(group)
     if (!cleanOffset && context.subscriptionGroups.get(group) === undefined) return undefined

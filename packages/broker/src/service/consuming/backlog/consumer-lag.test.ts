@@ -68,7 +68,7 @@ test('a deleted consumer group lags in no list, until a new one continues with i
     ]
   }
   assert.deepEqual(reports(), [true, true, true, true])
-  ask(RequestCode.DELETE_SUBSCRIPTIONGROUP, { groupName: 'G' })
+  ask(RequestCode.DELETE_SUBSCRIPTIONGROUP, { groupName: 'G', force: 'true' })
   assert.deepEqual(reports(), [false, false, false, false])
   pop(broker, { maxMsgNums: '1' })
   assert.deepEqual(lagOf(broker), [3, 1, 0])

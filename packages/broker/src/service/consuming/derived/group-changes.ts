@@ -17,8 +17,8 @@ import { invalid } from '../../common/context/request.ts'
 import { existingPopRetryTopics } from '../../common/topics/pop-retry-topics.ts'
 import { type LagContext, refreshLag, topicLag } from '../backlog/consumer-lag.ts'
 import type { Needs } from '../context.ts'
-import { FOR_KEY_ORDER } from '../groups/members/presence.ts'
 import { broadcastsByRemoting } from '../groups/members/message-model.ts'
+import { FOR_KEY_ORDER } from '../groups/members/presence.ts'
 
 export type GroupChangeContext = LagContext & Needs<'consumers' | 'subscriptionGroups'>
 
@@ -48,7 +48,7 @@ export function checkDerivation(
   if (current === undefined || broadcastsToReaders(current) === broadcastsToReaders(config)) {
     return config
   }
-  requireStopped(group, 'cannot change its message model', context)
+  requireStopped(group, context)
   const count = broadcastsToReaders(config) ? unconsumedOf(group, context, true) : 0
   if (count === 0) return config
   throw invalid(
@@ -60,8 +60,6 @@ export function checkDerivation(
 /** @throws RequestError INVALID_PARAMETER */
 export function checkDerivedDeletion(group: string, context: GroupChangeContext): void {
   const { derived, groups } = context.store.state
-  // Consumers would create it again without its attribute.
-  if (derived.broadcasting.has(group)) requireStopped(group, 'cannot be deleted', context)
   const isBaseline = lanePropertyOf(groups.get(group)) !== undefined
   for (const lane of isBaseline ? derived.namedAfter(group) : []) {
     const problem = useOf(lane, context)
@@ -72,14 +70,14 @@ export function checkDerivedDeletion(group: string, context: GroupChangeContext)
   if (problem) throw invalid(`${group} cannot be deleted: the lane ${problem}`)
 }
 
-function requireStopped(group: string, rejection: string, { consumers }: GroupChangeContext): void {
+function requireStopped(group: string, { consumers }: GroupChangeContext): void {
   const presence = consumers.of(group).presence(FOR_KEY_ORDER)
   if (presence.state === 'stopped') return
   const reason =
     presence.state === 'unknown'
       ? presence.reason
       : `its consumers would get other messages than they expect. Stop all of them, and try again after up to ${FOR_KEY_ORDER.silentMs / 1_000} s`
-  throw invalid(`consumer group ${group} ${rejection}: ${reason}`)
+  throw invalid(`consumer group ${group} cannot change its message model: ${reason}`)
 }
 
 function useOf(lane: string, context: GroupChangeContext): string | undefined {

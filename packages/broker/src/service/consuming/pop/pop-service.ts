@@ -415,8 +415,16 @@ export class PopService extends TermOwner<LeaderState> implements BrokerService 
 
   #onChangeTime(request: BrokerRequest): undefined {
     const { ticket } = request
+    const { clock, consumers } = this.#context
+    const message = this.#messageIn(request)
+    consumers.readModes.noteRenewal(
+      message.topic,
+      message.group,
+      ticket.connectionId,
+      clock.monotonicMs(),
+    )
     this.changeInvisibleTime(
-      this.#messageIn(request),
+      message,
       readTimeChange(request),
       ticket,
       (receipt, _wasOpen, isVoid) => {

@@ -183,6 +183,20 @@ export class GroupConsumers {
     return { state: 'unknown', reason }
   }
 
+  /**
+   * The monotonic time of the last pop, pull or renewal on a connection that is still open. It
+   * shows consumers without heartbeats, such as those of a proxy.
+   */
+  get lastRequestMs(): number {
+    const { connections, readers } = this.#tables
+    const use = readers.lastUse(this.#name)
+    const isOpen = use !== undefined && connections.has(use.usedConnectionId)
+    return this.popping().reduce(
+      (lastMs, one) => Math.max(lastMs, one.lastUpdateMs),
+      isOpen ? use.usedMs : Number.NEGATIVE_INFINITY,
+    )
+  }
+
   /** A proxy is listed in place of its clients, so that they do not appear offline. */
   get members(): Member[] {
     const registered = this.#registered?.members

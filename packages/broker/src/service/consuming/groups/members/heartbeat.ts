@@ -240,7 +240,8 @@ export const handleUnregisterClient: Handler<
   const { producerGroup, consumerGroup } = ext
   if (consumerGroup !== undefined) {
     context.locks.releaseAll(consumerGroup, clientId, ticket.connectionId)
-    const { registration, roster } = context.consumers
+    const { readModes, registration, roster } = context.consumers
+    readModes.noteLeft(consumerGroup, ticket.connectionId)
     const hasLeft = registration.unregister(ticket.connectionId, consumerGroup)
     if (roster.remove(consumerGroup, clientId) || hasLeft) {
       context.rebalanceNotifier.onMembersChanged(consumerGroup)

@@ -4,27 +4,12 @@
  * order.
  */
 
-import { ORDER_LEVEL, orderLevelOf, sqsTopicOf } from '@ringledger/protocol'
+import { ORDER_LEVEL, orderLevelOf } from '@ringledger/protocol'
 import type { ConsumerGroupConfig } from '@ringledger/store/state'
 import { invalid } from '../../../common/context/request.ts'
 import { boundTopicOf } from '../../../common/topics/lite-names.ts'
 import type { Needs } from '../../context.ts'
 import { FOR_KEY_ORDER } from './presence.ts'
-
-/** A change that ends key order, in the words of its rejection. */
-interface Leaving {
-  readonly rejection: string
-  readonly harm: string
-}
-
-const LEVEL_CHANGE: Leaving = {
-  rejection: 'cannot leave key order',
-  harm: 'process the messages of one key concurrently',
-}
-const DELETION: Leaving = {
-  rejection: 'is in key order, and cannot be deleted',
-  harm: 'continue without order',
-}
 
 export type OrderLevelContext = Needs<'consumers' | 'openWork' | 'subscriptionGroups'>
 
@@ -33,15 +18,7 @@ export function checkOrderLevel(config: ConsumerGroupConfig, context: OrderLevel
   const problem =
     config.attributes[ORDER_LEVEL] === 'key'
       ? keyOrderProblem(config)
-      : leavingProblem(config.groupName, context, LEVEL_CHANGE)
-  if (problem !== undefined) throw invalid(problem)
-}
-
-/** Consumers create a deleted consumer group again. @throws RequestError INVALID_PARAMETER */
-export function checkGroupDeletion(group: string, context: OrderLevelContext): void {
-  // The receives of an SQS queue do not.
-  if (sqsTopicOf(context.subscriptionGroups.get(group)) !== undefined) return
-  const problem = leavingProblem(group, context, DELETION)
+      : leavingProblem(config.groupName, context)
   if (problem !== undefined) throw invalid(problem)
 }
 
@@ -54,20 +31,16 @@ function keyOrderProblem(config: ConsumerGroupConfig): string | undefined {
   return `${rejected}: a consumer group with lite.bind.topic is ordered by lite topic`
 }
 
-function leavingProblem(
-  group: string,
-  context: OrderLevelContext,
-  { rejection, harm }: Leaving,
-): string | undefined {
+function leavingProblem(group: string, context: OrderLevelContext): string | undefined {
   const { consumers, subscriptionGroups } = context
   if (orderLevelOf(subscriptionGroups.get(group)) !== 'key') return undefined
   const presence = consumers.of(group).presence(FOR_KEY_ORDER)
-  const rejected = `consumer group ${group} ${rejection}`
+  const rejected = `consumer group ${group} cannot leave key order`
   // A consumer whose cache is full does not pop, but the log shows what it holds.
   const isPushing = context.openWork().pop.checkpoints?.isPushing(group)
   if (isPushing || presence.state === 'running') {
     return (
-      `${rejected} while its consumers run, because they would ${harm}. ` +
+      `${rejected} while its consumers run, because they would process the messages of one key concurrently. ` +
       `Stop all of them, and try again after up to ${FOR_KEY_ORDER.silentMs / 1_000} s`
     )
   }

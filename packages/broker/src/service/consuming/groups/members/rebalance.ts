@@ -47,7 +47,15 @@ export const handleConsumerList: Handler<'clock' | 'consumers' | 'rebalanceNotif
 
 /** Sets whether a consumer group pulls or pops the messages of a topic. */
 export const handleSetRequestMode: Handler<
-  'respond' | 'changes' | 'consumers' | 'guard' | 'log' | 'role' | 'store' | 'subscriptionGroups' | 'topics'
+  | 'respond'
+  | 'changes'
+  | 'consumers'
+  | 'guard'
+  | 'log'
+  | 'role'
+  | 'store'
+  | 'subscriptionGroups'
+  | 'topics'
 > = (request, context) => {
   requireServing(context)
   const body = bodyObject(request)

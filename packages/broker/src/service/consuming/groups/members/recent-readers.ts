@@ -25,6 +25,9 @@ interface GroupReads {
   readonly retryTopic: string
   readonly sinceMs: number
   lastMs: number
+  /** The last pull or renewal of a popped message, which no other table ties to a connection. */
+  usedMs: number
+  usedConnectionId: number
   /** Undefined while it is idle. */
   activeSinceMs: number | undefined
   /** Of any topic. */
@@ -34,7 +37,7 @@ interface GroupReads {
   readonly topics: Map<string, Reads>
 }
 
-export type ReadModes = Omit<RecentReaders, 'lastPopMs' | 'forgetGroup' | 'forgetTopic'>
+export type ReadModes = Omit<RecentReaders, 'lastPopMs' | 'lastUse' | 'forgetGroup' | 'forgetTopic'>
 
 export class RecentReaders {
   readonly #role: RoleView
@@ -47,9 +50,16 @@ export class RecentReaders {
   }
 
   /** For a pull, or an offset commit: the consumer may pull from a follower. */
-  notePull(topic: string, group: string, queueId: number, nowMs: number): void {
+  notePull(
+    topic: string,
+    group: string,
+    queueId: number,
+    nowMs: number,
+    connectionId?: number,
+  ): void {
     const reads = this.#note(topic, group, nowMs)
     if (reads === undefined) return
+    if (connectionId !== undefined) noteUse(reads, connectionId, nowMs)
     if (topic === reads.retryTopic) reads.retryPulledMs.set(queueId, nowMs)
     else {
       const ofTopic = this.#readsOf(reads, topic)
@@ -61,6 +71,22 @@ export class RecentReaders {
     const reads = this.#note(topic, group, nowMs)
     const ofTopic = reads && this.#readsOf(reads, topic)
     if (reads !== undefined && ofTopic !== undefined) reads.poppedMs = ofTopic.poppedMs = nowMs
+  }
+
+  /** A consumer that is busy with its messages does not pop, but extends their invisibility. */
+  noteRenewal(topic: string, group: string, connectionId: number, nowMs: number): void {
+    const reads = this.#groups.get(group) ?? this.#note(topic, group, nowMs)
+    if (reads !== undefined) noteUse(reads, connectionId, nowMs)
+  }
+
+  /** A consumer has unregistered, and its connection may stay open. */
+  noteLeft(group: string, connectionId: number): void {
+    const reads = this.#groups.get(group)
+    if (reads?.usedConnectionId === connectionId) reads.usedMs = Number.NEGATIVE_INFINITY
+  }
+
+  lastUse(group: string): Readonly<Pick<GroupReads, 'usedMs' | 'usedConnectionId'>> | undefined {
+    return this.#groups.get(group)
   }
 
   get hasActive(): boolean {
@@ -145,6 +171,8 @@ export class RecentReaders {
         retryTopic: retryTopicOf(group),
         sinceMs: nowMs,
         lastMs: nowMs,
+        usedMs: Number.NEGATIVE_INFINITY,
+        usedConnectionId: 0,
         activeSinceMs: undefined,
         poppedMs: nowMs,
         retryPulledMs: new Map(),
@@ -171,4 +199,9 @@ export class RecentReaders {
     this.#entryCount += 1
     return reads
   }
+}
+
+function noteUse(reads: GroupReads, connectionId: number, nowMs: number): void {
+  reads.usedMs = nowMs
+  reads.usedConnectionId = connectionId
 }

@@ -9,7 +9,10 @@ import type { Needs } from '../../context.ts'
 import { broadcastsByRemoting } from '../members/message-model.ts'
 
 /** @throws RequestError */
-export function requireOffsetsOnBroker(context: Needs<'consumers' | 'subscriptionGroups'>, group: string): void {
+export function requireOffsetsOnBroker(
+  context: Needs<'consumers' | 'subscriptionGroups'>,
+  group: string,
+): void {
   if (broadcastsToReaders(context.subscriptionGroups.get(group))) {
     throw new RequestError(
       ResponseCode.SYSTEM_ERROR,

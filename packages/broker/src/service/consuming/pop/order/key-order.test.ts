@@ -235,7 +235,7 @@ test('a consumer group in key order is deleted only without its consumers', (t) 
   broker.connect(1)
   failOver(broker)
   for (const one of deletions) assert.match(broker.request(one).remark, /this leader is new/)
-  broker.advance(10_000)
+  broker.advance(60_000)
   // A follower pops for its consumers, which send no heartbeats to the leader.
   popKeys(broker)
   for (const one of deletions) assert.match(broker.request(one).remark, /while its consumers run/)
