@@ -145,7 +145,7 @@ export const CORE: Bug[] = bugSet('core', { oracle: 'broker', seeds: 40 }, [
       ALONE(seed) && seed.farTimers > 10 && seed.broker.mappedFileSizeCommitLog === 16_384,
     edits: [
       [
-        'packages/broker/src/service/producing/timers/timer-mover.ts',
+        'packages/broker/src/service/producing/pending/pending-mover.ts',
         'waitingBytes * share > endPosition - position',
         'waitingBytes * share > endPosition - (blocked.endPositions[index - 1] ?? position)',
       ],

@@ -1,6 +1,7 @@
 /** One broker group together with its model, as the actors of a script use them. */
 
-import { decodeMessage, RequestCode, ResponseCode } from '@ringledger/protocol'
+import { decodeMessage, RequestCode, ResponseCode, type StoredMessage } from '@ringledger/protocol'
+import { firstOffsetOf } from '../../../packages/broker/src/service/common/messages/moved-messages.ts'
 import { ADMIN } from '../broker/settings.ts'
 import { showSettings } from '../broker/shown-settings.ts'
 import { Client } from '../clients/script-client.ts'
@@ -35,8 +36,8 @@ export class Site {
   readonly broker: Broker
   readonly model: Model = new Model((group, tag) => !hasFilter(group) || tag === 'A')
   readonly admin: Client
-  /** By consumer group: how far its dead letters have been read. */
-  readonly deadLetterOffsets: Map<string, number> = new Map()
+  /** By consumer group: how far its dead letters have been read, and their first offsets. */
+  readonly deadLetterOffsets: Map<string, { next: number; readonly seen: Set<number> }> = new Map()
 
   constructor(cluster: Cluster, broker: Broker) {
     this.broker = broker
@@ -107,7 +108,7 @@ export class Site {
   }
 
   async #readSomeDeadLetters(group: string): Promise<boolean> {
-    const queueOffset = this.deadLetterOffsets.get(group) ?? 0
+    const queueOffset = this.#progressOf(group).next
     const request = pullRequest({
       consumerGroup: 'TOOLS_CONSUMER',
       topic: `%DLQ%${group}`,
@@ -118,10 +119,21 @@ export class Site {
       this.#readStoredDeadLetters(group)
       return false
     }
-    for (const message of messagesIn(body)) this.model.onDeadLetter(group, `${message.body}`)
+    for (const message of messagesIn(body)) this.#onDeadLetter(group, message)
     const nextOffset = Number(next.nextBeginOffset ?? queueOffset)
-    this.deadLetterOffsets.set(group, nextOffset)
+    this.#progressOf(group).next = nextOffset
     return nextOffset > queueOffset
+  }
+
+  #progressOf(group: string) {
+    return this.deadLetterOffsets.getOrInsertComputed(group, () => ({ next: 0, seen: new Set() }))
+  }
+
+  /** A reader without a stored offset also gets the copies that retention has moved. */
+  #onDeadLetter(group: string, letter: StoredMessage): void {
+    const { seen } = this.#progressOf(group)
+    if (seen.size < seen.add(firstOffsetOf(letter)).size)
+      this.model.onDeadLetter(group, `${letter.body}`)
   }
 
   /** While `brokerPermission` forbids pulls, a dead letter could otherwise expire unseen. */
@@ -129,13 +141,13 @@ export class Site {
     const store = this.broker.leader?.store
     const queue = store?.queues.find(`%DLQ%${group}`, 0)
     if (store === undefined || queue === undefined) return
-    const from = Math.max(this.deadLetterOffsets.get(group) ?? 0, queue.minOffset)
+    const from = Math.max(this.#progressOf(group).next, queue.minOffset)
     if (from >= queue.maxOffset) return
     queue.read(from, queue.maxOffset - from, (offset, position, sizeBytes) => {
       const bytes = Buffer.alloc(sizeBytes)
       if (!store.reader.read(position, sizeBytes, bytes, 0)) return false
-      this.model.onDeadLetter(group, `${decodeMessage(bytes, 0).body}`)
-      this.deadLetterOffsets.set(group, offset + 1)
+      this.#onDeadLetter(group, decodeMessage(bytes, 0))
+      this.#progressOf(group).next = offset + 1
       return true
     })
   }

@@ -27,6 +27,7 @@ import { RemovedMessages } from './common/topics/removed-messages.ts'
 import { RetryHistoryKeeper } from './common/topics/retry-history-keeper.ts'
 import { SystemTopicWriter } from './common/topics/system-topic-writer.ts'
 import { BlockedKeyRequests } from './consuming/admin/blocked-key-requests.ts'
+import { DeadLetterMoves } from './consuming/admin/dead-letter-moves.ts'
 import { DelayedRetries } from './consuming/backlog/delayed-retries.ts'
 import { ExpiredPops } from './consuming/backlog/expired-pops.ts'
 import { LaneKeeper } from './consuming/derived/lane-keeper.ts'
@@ -49,11 +50,13 @@ import type { WholeContext } from './create-context.ts'
 import { DeletedNames } from './deleted-names.ts'
 import { GrpcService } from './grpc/grpc-service.ts'
 import { PendingMessages } from './producing/pending/pending-messages.ts'
+import { PendingMover } from './producing/pending/pending-mover.ts'
 import { DelaySchedule } from './producing/timers/schedule.ts'
 import { TimerDelivery } from './producing/timers/timer-delivery.ts'
 import { TimerMigration } from './producing/timers/timer-migration.ts'
-import { TimerMover } from './producing/timers/timer-mover.ts'
+import { TimerMoves } from './producing/timers/timer-moves.ts'
 import { FollowerCheckBack } from './producing/transactions/follower-check-back.ts'
+import { TransactionMoves } from './producing/transactions/transaction-moves.ts'
 import { Transactions } from './producing/transactions/transactions.ts'
 import { EntryRepair } from './storage/repair/entry-repair.ts'
 import { HoldSearch } from './storage/retention/hold-search.ts'
@@ -127,7 +130,7 @@ export function brokerServices(context: WholeContext, report: BrokerReport): Bro
     transactions,
     new FollowerCheckBack(context, grpc.producers),
     context.recalls,
-    ...timerServices(context, { pop, schedule, transactions }),
+    ...timerServices(context, sliced, { pop, schedule, transactions }),
     ...logRetention(context, sliced),
     context.bucketProbe,
     ...Object.values(bucket),
@@ -203,6 +206,7 @@ function statistics(context: WholeContext, delayedRetries: DelayedRetries): List
 
 function timerServices(
   context: WholeContext,
+  sliced: SlicedRequests,
   others: { pop: PopService; schedule: PerTerm<DelaySchedule>; transactions: Transactions },
 ): ListedService[] {
   const timers = new PerTerm((scope) => new TimerDelivery(context, scope), context.settings)
@@ -210,7 +214,11 @@ function timerServices(
   return [
     new PerTerm((scope) => timerMigration(context, others.pop, scope), context.settings),
     timers,
-    new PerTerm((scope) => new TimerMover(context, others.schedule, scope), context.settings),
+    new PendingMover(context, sliced, [
+      new TimerMoves(context, others.schedule),
+      new TransactionMoves(context, others.transactions),
+      new DeadLetterMoves(context),
+    ]),
     context.stuck,
     ...(context.settings.development ? [new Steering(context, steered)] : []),
   ]

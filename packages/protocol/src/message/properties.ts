@@ -48,6 +48,10 @@ export const PropertyName = {
   TIMED_OUT_ATTEMPT: '__TIMED_OUT_ATTEMPT',
   /** How many of its attempts have timed out, from the second such attempt on. */
   TIMEOUT_COUNT: '__TIMEOUT_COUNT',
+  /** In a dead letter or half message that retention has moved: when it was first stored. */
+  FIRST_STORE_TIME: '__FIRST_STORE_TIME',
+  /** In a moved dead letter: the consumer groups that have consumed it, each between commas. */
+  CONSUMED_BY: '__CONSUMED_BY',
   /** The id with which an SQS client has sent it. The id is one of its keys too. */
   DEDUPLICATION_ID: '__SQS_DEDUPLICATION_ID',
   SHARDING_KEY: '__SHARDINGKEY',

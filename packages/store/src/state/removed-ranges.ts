@@ -19,6 +19,8 @@ export const MAX_RANGES = 20_000
 const PREFIX = 'removed.'
 /** The log position below which the topic's delayed messages are removed too. */
 const WAITING = `${PREFIX}waiting`
+/** Some pending dead letters may be copies that have replaced their originals. */
+const MOVED = `${PREFIX}moved`
 const PART_CHARACTERS = 4_000
 /** A topic has at most 64 attributes. */
 const MAX_PARTS = 54
@@ -79,7 +81,9 @@ export function withRemovedRanges(
   const text = texts.join(';')
   if (count > MAX_RANGES || text.length > MAX_PARTS * PART_CHARACTERS) return undefined
   const changed = { ...withoutRemovedRanges(attributes) }
-  if (attributes[WAITING] !== undefined) changed[WAITING] = attributes[WAITING]
+  for (const name of [WAITING, MOVED]) {
+    if (attributes[name] !== undefined) changed[name] = attributes[name]
+  }
   for (let part = 0; part * PART_CHARACTERS < text.length; part++) {
     changed[`${PREFIX}${part}`] = text.slice(part * PART_CHARACTERS, (part + 1) * PART_CHARACTERS)
   }
@@ -109,8 +113,18 @@ export function withWaitingRemoved(attributes: Attributes, belowPosition: number
   return { ...attributes, [WAITING]: String(belowPosition) }
 }
 
+export function hasMovedLetters(attributes: Attributes): boolean {
+  return attributes[MOVED] !== undefined
+}
+
+export function withMovedLetters(attributes: Attributes): Attributes {
+  return { ...attributes, [MOVED]: 'true' }
+}
+
 export function withoutRemovedRanges(attributes: Attributes): Attributes {
-  if (!hasRemovedRanges(attributes) && attributes[WAITING] === undefined) return attributes
+  const hasAny =
+    hasRemovedRanges(attributes) || hasMovedLetters(attributes) || WAITING in attributes
+  if (!hasAny) return attributes
   return Object.fromEntries(Object.entries(attributes).filter(([name]) => !name.startsWith(PREFIX)))
 }
 

@@ -15,7 +15,6 @@ export interface StorageApi {
     | 'fullDiskAdvice'
     | 'holders'
     | 'obstacle'
-    | 'takeGiveUpPosition'
     | 'usedRatios'
   >
   readonly bucketProbe: Pick<BucketProbe, 'check'>

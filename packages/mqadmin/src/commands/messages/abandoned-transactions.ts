@@ -74,23 +74,34 @@ export const abandonedTransactions: AdminCommand<Options> = {
       options.abandon !== undefined || options.resume || (options.discard && options.yes)
     if (changes) await changeEach(leaders, visit)
     else for (const leader of leaders) await visit(leader)
+    rows.sort((a, b) => a.broker.localeCompare(b.broker) || a.abandonedAtMs - b.abandonedAtMs)
     return viewOf(rows, options)
   },
 }
 
-/** Stops at the first page's end offset, because resumed transactions may be abandoned again. */
+/**
+ * Goes on until the list has nothing further, because transactions may move to its end meanwhile.
+ * Those that were seen are left out there, also if they were resumed and abandoned again.
+ */
 async function* pagesAt(
   admin: Admin,
   leader: string,
   topic: string,
 ): AsyncGenerator<AbandonedPage> {
-  let endOffset = Number.POSITIVE_INFINITY
-  for (let fromOffset = 0; fromOffset < endOffset;) {
+  const seen = new Set<string>()
+  const idOf = (one: AbandonedTransaction): string =>
+    `${one.topic} ${one.messageId || one.offsetMessageId}`
+  let firstEnd: number | undefined
+  for (let fromOffset = 0; ;) {
     const request = { code: RequestCode.GET_ABANDONED_TRANSACTIONS, ext: { topic, fromOffset } }
     const page = parseJsonBody((await admin.invokeBroker(leader, request)).body) as AbandonedPage
-    yield page
+    if (firstEnd !== undefined && page.nextOffset <= fromOffset) return
+    firstEnd ??= page.endOffset
+    const mayRepeat = page.nextOffset > firstEnd
+    const transactions = page.transactions.filter((one) => !mayRepeat || !seen.has(idOf(one)))
+    for (const one of transactions) seen.add(idOf(one))
+    yield { ...page, transactions }
     fromOffset = page.nextOffset
-    endOffset = Math.min(endOffset, page.endOffset)
   }
 }
 

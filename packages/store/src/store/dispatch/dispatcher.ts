@@ -15,6 +15,7 @@ import {
 } from '@ringledger/protocol'
 import type { LogArena } from 'sharedarraybuffer-ringbuffer'
 import { levelOfMark } from '../../state/delay-levels.ts'
+import { firstOffsetOfMark } from '../../state/move-marks.ts'
 import { doneOffsetOfMark } from '../../state/timer-marks.ts'
 import { EntryPlan, PlanKind, SCHEDULE_TOPIC } from '../entries/entry-plan.ts'
 import { LogWalk } from '../entries/log-walk.ts'
@@ -276,7 +277,8 @@ export class Dispatcher {
     const mark = message.preparedTransactionOffset
     if (mark === 0) return message.reconsumeTimes !== 0 && topic === SCHEDULE_TOPIC
     const isCommitted = transactionType(message.sysFlag) !== 0
-    return isCommitted || doneOffsetOfMark(mark) >= 0 || carriedMark !== 0
+    const replacesAnother = doneOffsetOfMark(mark) >= 0 || firstOffsetOfMark(mark) >= 0
+    return isCommitted || replacesAnother || carriedMark !== 0
   }
 
   #addToLightQueues(): void {

@@ -5,8 +5,11 @@
  */
 
 import { assert, type Clock, type ErrorCode, indivisible, LedgerError } from '@ringledger/base'
+import { isDlqTopic } from '@ringledger/protocol'
 import {
   encodeStateMessage,
+  hasMovedLetters,
+  hasRemovedRanges,
   isHistoryRecord,
   isKeptPositionRecord,
   type LatestTables,
@@ -43,6 +46,13 @@ const FREES_SPACE: ReadonlySet<StateRecord['kind']> = new Set([
 ])
 const URGENT_OFFSETS_MS = 10_000
 const BUSY: ChangeFailure = { code: 'BUSY', message: 'too many changes are in flight' }
+
+/** Pending dead letters keep the log until they are removed from their topic. */
+function releasesDeadLetters(record: StateRecord): boolean {
+  if (record.kind !== 'topic' || !isDlqTopic(record.config.topicName)) return false
+  const { attributes } = record.config
+  return hasRemovedRanges(attributes) || hasMovedLetters(attributes)
+}
 
 export interface StateChangesDependencies {
   readonly port: CorePort
@@ -185,6 +195,7 @@ export class StateChanges implements BrokerService {
       FREES_SPACE.has(record.kind) ||
       (record.kind === 'offsets' && clock.monotonicMs() < this.#offsetsUrgentUntilMs) ||
       isKeptPositionRecord(record) ||
+      releasesDeadLetters(record) ||
       isHistoryRecord(record)
     const onAppended = (result: AppendResult): void => this.#onAppended(result, onDone)
     if (!port.append(-1, message, onAppended, isForRetention ? 'retention' : 'record')) return BUSY

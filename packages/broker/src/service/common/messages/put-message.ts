@@ -114,6 +114,7 @@ export function encodeOutgoing(
  * format's size limit requires it, because an accepted message must not be lost for their sake.
  */
 const DISPENSABLE = [
+  PropertyName.FIRST_STORE_TIME,
   PropertyName.TIMER_ENQUEUE_MS,
   PropertyName.TIMER_DEQUEUE_MS,
   PropertyName.MSG_REGION,
@@ -122,6 +123,7 @@ const DISPENSABLE = [
   PropertyName.TIMER_ROLL_TIMES,
   PropertyName.TRANSACTION_CHECK_TIMES,
   PropertyName.INNER_MULTI_QUEUE_OFFSET,
+  PropertyName.CONSUMED_BY,
 ] as const
 
 /**

@@ -67,6 +67,9 @@ const ROUTE = [
   ...[Name.INNER_MULTI_DISPATCH, Name.INNER_MULTI_QUEUE_OFFSET],
 ]
 
+/** They hold only in its own queue. */
+const OF_MOVED_LETTER = [Name.FIRST_STORE_TIME, Name.CONSUMED_BY]
+
 const ATTEMPTS = [
   ...[Name.RECONSUME_TIME, Name.MAX_RECONSUME_TIMES],
   ...[Name.TIMED_OUT_ATTEMPT, Name.TIMEOUT_COUNT],
@@ -167,6 +170,7 @@ function unstampedCopy(original: MessageView, target: RetryTarget, rule: Rule): 
   copy.sysFlag &= ~rule.clearedFlags
   copy.reconsumeTimes = rule.attempts(original)
   for (const name of rule.dropped) copy.properties.delete(name)
+  for (const name of OF_MOVED_LETTER) copy.properties.delete(name)
   return copy
 }
 

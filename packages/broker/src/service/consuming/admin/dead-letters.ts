@@ -1,7 +1,8 @@
 /**
  * A consumer group's dead letters: lists those that are pending, resends them to that consumer
  * group, or discards them. Invariant: a dead letter counts as resent only after its copy has
- * committed, so an interruption can duplicate one batch, but loses nothing.
+ * committed, so an interruption can duplicate one batch, but loses nothing. The offsets in requests
+ * and responses are first offsets, which a move does not change (`dead-letter-places.ts`).
  */
 
 import {
@@ -10,21 +11,17 @@ import {
   extLong,
   jsonBody,
   MessageView,
+  PropertyName,
+  patchMessage,
   RequestCode,
   ResponseCode,
   requireExt,
 } from '@ringledger/protocol'
-import {
-  isCount,
-  lengthOf,
-  type OffsetRange,
-  remainderOf,
-  removedRangesOf,
-  unionOf,
-} from '@ringledger/store/state'
+import { isCount, type OffsetRange, unionOf } from '@ringledger/store/state'
 import type { AppendResult } from '../../../shared/core-port-api.ts'
 import { authorize, topicNeed } from '../../common/context/authorize.ts'
 import { confirmLeadership, requireServing } from '../../common/context/change-responses.ts'
+import { exclusively } from '../../common/context/exclusively.ts'
 import { changeError } from '../../common/context/failures.ts'
 import {
   type BrokerRequest,
@@ -36,12 +33,13 @@ import {
 import { callback, loaded, type Steps } from '../../common/context/sliced-requests.ts'
 import type { ChangeFailure } from '../../common/context/state-changes.ts'
 import { type QueueView, queuesOf } from '../../common/context/store-view.ts'
+import { firstStoredMs, isMoved } from '../../common/messages/moved-messages.ts'
 import { appendFailure } from '../../common/messages/put-message.ts'
 import { readKept } from '../../common/messages/queue-reader.ts'
 import { appendRetries, prepareTarget } from '../../common/retries/retry-writer.ts'
-import { remainingIn } from '../../common/topics/removed-messages.ts'
 import type { AnyHandler, ConsumingContext, Needs, SlicedHandler } from '../context.ts'
 import { type ResentCopy, resendingOf, resentCopy } from './dead-letter-copy.ts'
+import { offsetsOf, type PlacesContext, placesIn } from './dead-letter-places.ts'
 import { afterRemoval, remove } from './message-removal.ts'
 
 /** One request reads at most this many dead letters, and stops after this many bytes. */
@@ -60,32 +58,53 @@ const handleGetDeadLetters: SlicedHandler = function* ({ ext }, context) {
   const topic = dlqTopicOf(group)
   if (ext.queueId === undefined) {
     const resending = resendingOf(group, context)
-    return { ...(yield* pendingQueues(topic, context)), ...(resending && { ext: { resending } }) }
+    return {
+      ...(yield* exclusively(context, topic, pendingQueues(topic, context))),
+      ...(resending && { ext: { resending } }),
+    }
   }
   const queue = context.store.queues.find(topic, extInt(ext, 'queueId'))
   const to = extLong(ext, 'toOffset')
   const range: OffsetRange = [extLong(ext, 'fromOffset'), to]
-  const { letters, next } = yield* readBatch(queue, [range], context)
-  const body = Buffer.concat(letters.map(({ bytes }) => bytes))
+  const { letters, next } = yield* exclusively(context, topic, readBatch(queue, [range], context))
+  const body = Buffer.concat(letters.map((letter) => asFirstStored(letter, context)))
   return { code: ResponseCode.SUCCESS, ext: { nextOffset: String(next ?? to) }, body }
 }
 
-function* pendingQueues(topic: string, context: Needs<'store' | 'topics'>): Steps<Response> {
-  const config = context.topics.get(topic)
-  const all = queuesOf(context.store.queues, topic)
+/** A moved dead letter looks like its original, except for its offset message id. */
+function asFirstStored({ first, bytes }: Letter, context: Needs<'storeHost'>): Buffer {
+  const letter = new MessageView(bytes)
+  if (!isMoved(letter)) return bytes
+  const copy = letter.copyTo(letter.topic, letter.queueId)
+  copy.properties.delete(PropertyName.FIRST_STORE_TIME)
+  copy.properties.delete(PropertyName.CONSUMED_BY)
+  const shown = copy.encode(context.storeHost)
+  const view = new DataView(shown.buffer, shown.byteOffset, shown.length)
+  patchMessage(view, 0, first, letter.physicalOffset, firstStoredMs(letter))
+  return shown
+}
+
+function* pendingQueues(topic: string, context: PlacesContext): Steps<Response> {
   const queues = []
-  for (const queue of all) {
-    const pending = config === undefined ? [] : remainingIn(queue, config)
+  for (const queue of context.topics.get(topic) ? queuesOf(context.store.queues, topic) : []) {
+    const places = yield* placesIn(queue, context)
     const { queueId, maxOffset: toOffset } = queue
-    const [first] = pending
-    if (first) queues.push({ queueId, fromOffset: first[0], toOffset, count: lengthOf(pending) })
+    const pending = places.pendingIn([[0, toOffset]])
+    const count = pending.reduce((sum, { length }) => sum + length, 0)
+    if (pending[0]) queues.push({ queueId, fromOffset: pending[0].first, toOffset, count })
     yield
   }
   return { code: ResponseCode.SUCCESS, body: jsonBody({ queues }) }
 }
 
+interface Letter {
+  readonly first: number
+  readonly offset: number
+  readonly bytes: Buffer
+}
+
 interface Batch {
-  readonly letters: readonly { readonly offset: number; readonly bytes: Buffer }[]
+  readonly letters: readonly Letter[]
   /** The first offset that was not read; undefined if the ranges were read completely. */
   readonly next: number | undefined
 }
@@ -93,32 +112,23 @@ interface Batch {
 function* readBatch(
   queue: QueueView | undefined,
   ranges: readonly OffsetRange[],
-  context: Needs<'log' | 'store' | 'topics'>,
+  context: PlacesContext,
 ): Steps<Batch> {
-  const letters: { offset: number; bytes: Buffer }[] = []
+  const letters: Letter[] = []
   if (queue === undefined) return { letters, next: undefined }
-  const { attributes = {} } = context.topics.get(queue.topic) ?? {}
-  const removed = removedRangesOf(attributes).get(queue.queueId) ?? []
-  const pending = existing(ranges, queue).flatMap((range) => remainderOf(range, removed))
   let sizeBytes = 0
-  for (const [from, to] of pending) {
-    for (let offset = from; offset < to; offset++) {
-      if (letters.length >= BATCH_LETTERS || sizeBytes >= BATCH_BYTES) {
-        return { letters, next: offset }
-      }
+  for (const run of (yield* placesIn(queue, context)).pendingIn(ranges)) {
+    for (let at = 0; at < run.length; at++) {
+      const [first, offset] = [run.first + at, run.offset + at]
+      if (letters.length >= BATCH_LETTERS || sizeBytes >= BATCH_BYTES)
+        return { letters, next: first }
       const bytes = yield* loaded(context, () => letterAt(queue, offset, context))
-      if (bytes !== undefined) letters.push({ offset, bytes })
+      if (bytes !== undefined) letters.push({ first, offset, bytes })
       sizeBytes += bytes?.length ?? 0
       yield
     }
   }
   return { letters, next: undefined }
-}
-
-/** Offsets beyond the end must not be removed, because later dead letters get them. */
-function existing(ranges: readonly OffsetRange[], queue: QueueView): OffsetRange[] {
-  const { minOffset, maxOffset } = queue
-  return unionOf(ranges.map(([from, to]) => [Math.max(from, minOffset), Math.min(to, maxOffset)]))
 }
 
 /** Undefined if there is none, for example because retention has just deleted it. */
@@ -156,20 +166,24 @@ function countResponse(count: number, nextOffset?: number): Response {
   return { code: ResponseCode.SUCCESS, body: jsonBody({ count, nextOffset }) }
 }
 
-const handleDiscard: SlicedHandler<'changes' | 'role' | 'store' | 'topics'> = function* (
-  request,
-  context,
-) {
+const handleDiscard: SlicedHandler<keyof PlacesContext> = function* (request, context) {
   const { queue, ranges } = selectionOf(request, context)
   if (queue === undefined) {
     yield* confirmLeadership(context)
     return countResponse(0)
   }
-  const removal = new Map([[queue, existing(ranges, queue)]])
-  return countResponse(yield* remove(queue.topic, removal, context))
+  return countResponse(yield* exclusively(context, queue.topic, discard(queue, ranges, context)))
 }
 
-/** Resends one batch. `nextOffset` in the response tells where the ranges continue. */
+function* discard(
+  queue: QueueView,
+  ranges: readonly OffsetRange[],
+  context: PlacesContext,
+): Steps<number> {
+  const pending = (yield* placesIn(queue, context)).pendingIn(ranges)
+  return yield* remove(queue.topic, new Map([[queue, offsetsOf(pending)]]), context)
+}
+
 const handleResend: SlicedHandler = function* (request, context) {
   const { group, queue, ranges } = selectionOf(request, context)
   if (queue === undefined) return countResponse(0)
@@ -179,29 +193,40 @@ const handleResend: SlicedHandler = function* (request, context) {
   }
   busyQueues.add(queue)
   try {
-    const { letters, next } = yield* readBatch(queue, ranges, context)
-    if (letters.length === 0) return countResponse(0)
-    const copies: ResentCopy[] = []
-    for (const { bytes } of letters) {
-      const letter = new MessageView(bytes)
-      const copy = yield* loaded(context, () =>
-        resentCopy(letter, group, request.ext.consumeMode, context),
-      )
-      if (copy.poppedTopic) authorize(request, topicNeed(copy.poppedTopic, ['Sub']), context)
-      copies.push(copy)
-      yield
-    }
-    const resent = unionOf(letters.map(({ offset }) => [offset, offset + 1]))
-    const removal = new Map([[queue, resent]])
-    // If the removal were rejected only afterwards, each attempt would add duplicates.
-    afterRemoval(queue.topic, removal, context)
-    yield
-    yield* append(copies, context)
-    yield* remove(queue.topic, removal, context)
-    return countResponse(letters.length, next)
+    return yield* exclusively(context, queue.topic, resend(request, group, queue, ranges, context))
   } finally {
     busyQueues.delete(queue)
   }
+}
+
+/** Resends one batch. `nextOffset` in the response tells where the ranges continue. */
+function* resend(
+  request: BrokerRequest,
+  group: string,
+  queue: QueueView,
+  ranges: readonly OffsetRange[],
+  context: ConsumingContext,
+): Steps<Response> {
+  const { letters, next } = yield* readBatch(queue, ranges, context)
+  if (letters.length === 0) return countResponse(0)
+  const copies: ResentCopy[] = []
+  for (const { bytes } of letters) {
+    const letter = new MessageView(bytes)
+    const copy = yield* loaded(context, () =>
+      resentCopy(letter, group, request.ext.consumeMode, context),
+    )
+    if (copy.poppedTopic) authorize(request, topicNeed(copy.poppedTopic, ['Sub']), context)
+    copies.push(copy)
+    yield
+  }
+  const resent = unionOf(letters.map(({ offset }) => [offset, offset + 1]))
+  const removal = new Map([[queue, resent]])
+  // If the removal were rejected only afterwards, each attempt would add duplicates.
+  afterRemoval(queue.topic, removal, context)
+  yield
+  yield* append(copies, context)
+  yield* remove(queue.topic, removal, context)
+  return countResponse(letters.length, next)
 }
 
 /** Returns when all copies have committed. @throws RequestError */

@@ -19,7 +19,8 @@ import {
   confirmLeadership,
   requireServing,
 } from '../../common/context/change-responses.ts'
-import { invalid, RequestError } from '../../common/context/request.ts'
+import { exclusively } from '../../common/context/exclusively.ts'
+import { invalid, RequestError, type Response } from '../../common/context/request.ts'
 import { callback, type Steps } from '../../common/context/sliced-requests.ts'
 import { type QueueView, queuesOf } from '../../common/context/store-view.ts'
 import { isLiteParent } from '../../common/topics/lite-names.ts'
@@ -85,6 +86,15 @@ const handlePurgeTopic: SlicedHandler<
   }
   const queues = queuesOf(context.store.queues, topic)
   yield* storeExpiredCounts(topic, queues, context)
+  // Dead letters that are being moved would outlive it.
+  return yield* exclusively(context, topic, purge(topic, queues, context))
+}
+
+function* purge(
+  topic: string,
+  queues: readonly QueueView[],
+  context: RemovalContext,
+): Steps<Response> {
   const removal = new Map<QueueView, OffsetRange[]>()
   for (const queue of queues) {
     // The first use of `keptMinOffset` reads from disk, so each queue takes a step.

@@ -11,6 +11,7 @@ import type { KnownMessage } from '../../common/messages/queue-reader.ts'
 import { MAX_JITTER_MS } from '../../common/quotas/quotas.ts'
 import type { Needs } from '../context.ts'
 import { ownedSelector } from '../filters/lane-selector.ts'
+import { withoutConsumedLetters } from '../filters/moved-letters.ts'
 import type { Selector } from '../filters/selector.ts'
 import type { Subscription } from '../groups/members/subscription.ts'
 import { isForeign, isForeignAt, mayBeShared } from '../groups/retry-owners.ts'
@@ -109,7 +110,8 @@ export function ownedPart<Wanted extends WantedMessages>(
   { store }: Needs<'store'>,
 ): Wanted {
   const { pull, subscription } = wanted
-  const selector = ownedSelector(store.state.derived, pull, subscription.selector)
+  const unconsumed = withoutConsumedLetters(store.state.topics, pull, subscription.selector)
+  const selector = ownedSelector(store.state.derived, pull, unconsumed)
   if (selector === subscription.selector) return wanted
   return { ...wanted, subscription: { ...subscription, selector } }
 }

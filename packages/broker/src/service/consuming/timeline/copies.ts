@@ -19,6 +19,7 @@ import { type IndexedMessage, orWhenCorrupt } from '@ringledger/store'
 import { isCarried } from '@ringledger/store/state'
 import { loaded, type Steps } from '../../common/context/sliced-requests.ts'
 import { type QueueView, queuesOf, unitOf } from '../../common/context/store-view.ts'
+import { firstOffsetOf, firstStoredMs, isMoved } from '../../common/messages/moved-messages.ts'
 import { readStoredMessage } from '../../common/messages/read-message.ts'
 import type { Needs } from '../context.ts'
 
@@ -82,6 +83,17 @@ export interface Wanted {
 export function* step<Value>(context: StoreContext, read: () => Value): Steps<Value> {
   yield
   return yield* loaded(context, read)
+}
+
+/** Whether `later` is the copy itself, or has replaced it in a move of retention. */
+export function standsFor(later: Copy, copy: Copy): boolean {
+  if (later.physicalOffset === copy.physicalOffset) return true
+  const isSameQueue = later.topic === copy.topic && later.queueId === copy.queueId
+  return isSameQueue && isMoved(later) && firstOffsetOf(later) === firstOffsetOf(copy)
+}
+
+function withoutReplaced(copies: readonly Copy[]): Copy[] {
+  return copies.filter((copy, at) => !copies.slice(at + 1).some((later) => standsFor(later, copy)))
 }
 
 interface Candidates {
@@ -148,7 +160,7 @@ export class CopySearch {
       const copy = this.#known.get(position)
       if (copy?.topic === topic) copies.push(copy)
     }
-    return { copies: copies.sort(inLogOrder), doubt }
+    return { copies: withoutReplaced(copies.sort(inLogOrder)), doubt }
   }
 
   #remember(copy: Copy): void {
@@ -234,7 +246,8 @@ function copyAt(
   if (typeof found === 'string') return found
   const { topic, queueId, queueOffset, properties, sysFlag, bodyCrc, reconsumeTimes } =
     found.message
-  const { storeTimestampMs, bornTimestampMs, preparedTransactionOffset } = found.message
+  const { bornTimestampMs, preparedTransactionOffset } = found.message
+  const storeTimestampMs = firstStoredMs(found.message)
   const unit = unitOf(context.store.queues.find(topic, queueId), queueOffset)
   return {
     ...{ topic, queueId, queueOffset, physicalOffset, properties, sysFlag, bodyCrc },

@@ -40,6 +40,7 @@ import {
   HOLDING_TOPICS,
   inLogOrder,
   realTopicOf,
+  standsFor,
   step,
   unitsOf,
   type Wanted,
@@ -139,7 +140,7 @@ export class TimelineBuilder {
       )
       doubt ??= some.doubt
     }
-    if (named && !copies.some(({ physicalOffset }) => physicalOffset === named.physicalOffset)) {
+    if (named && !copies.some((copy) => standsFor(copy, named))) {
       copies.push(named)
       // The key index is incomplete, so it may lack other copies too.
       if (uniqueKey !== undefined) doubt ??= 'UNREADABLE'

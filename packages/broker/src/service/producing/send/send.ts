@@ -326,6 +326,7 @@ function store(config: TopicConfig, pending: PendingSend, context: ProducingCont
   // They describe an earlier dead letter, which a consumer has forwarded.
   message.properties.delete(PropertyName.DLQ_ORIGIN_TOPIC)
   message.properties.delete(PropertyName.DLQ_ORIGIN_MESSAGE_ID)
+  message.properties.delete(PropertyName.CONSUMED_BY)
   // The light queues have the original, and the consumer may have no permission to write to them.
   message.properties.delete(PropertyName.INNER_MULTI_DISPATCH)
   const counting = { ticket, onStored: countingDeadLetter(config.topicName, pending, context) }

@@ -41,8 +41,6 @@ const MAX_IN_FLIGHT_BYTES = 16 * 1024 * 1024
 const MAX_PER_DUTY = 256
 /** Backoff after a rejected write. */
 const RETRY_MS = 100
-/** Releases before 0.5.0 halt at a record with a higher level. */
-const MAX_ANNOUNCED_LEVEL = 256
 const SKIP_SCAN_UNITS = 10_000
 
 interface LevelState {
@@ -67,10 +65,7 @@ interface LevelState {
   inFlight: number
   /** Lowest offset whose write failed, or -1. Writing resumes there once no write is in flight. */
   failedAt: number
-  /**
-   * Messages before `next` were skipped, which no mark records, or carried forward, which replicas
-   * of 0.2.0 do not notice. A state record must follow.
-   */
+  /** Messages before `next` were skipped or carried forward. A state record must follow. */
   hasSkipped: boolean
   /** That record is in flight. */
   isRecordInFlight: boolean
@@ -103,7 +98,6 @@ export class DelaySchedule implements TermService {
   /** This leader's progress is in the log; before that nothing is delivered. */
   #announced = false
   #carryBelowPosition = 0
-  #carryLeftBytes = 0
   readonly #unit: Unit = { physicalOffset: 0, sizeBytes: 0, tagsCode: 0 }
 
   /** All earlier leaders' records have been applied, so the state's progress is exact. */
@@ -140,10 +134,9 @@ export class DelaySchedule implements TermService {
     })
   }
 
-  /** Carries about `budgetBytes` of the messages below `position` forward, in the next duties. */
-  carryBelow(position: number, budgetBytes: number): void {
+  /** Carries the messages below `position` forward, in the next duties. */
+  carryBelow(position: number): void {
     this.#carryBelowPosition = position
-    this.#carryLeftBytes = budgetBytes
   }
 
   duty(nowMs: number): boolean {
@@ -164,9 +157,7 @@ export class DelaySchedule implements TermService {
    * mark counts only if it follows the progress, so all replicas adopt the leader's.
    */
   #announce(): boolean {
-    const started = this.#levels.filter(
-      ({ level, next }) => next > 0 && level <= MAX_ANNOUNCED_LEVEL,
-    )
+    const started = this.#levels.filter(({ next }) => next > 0)
     const entries = started.map(({ level, next }): [number, number] => [level, next])
     const failure =
       entries.length === 0
@@ -303,7 +294,7 @@ export class DelaySchedule implements TermService {
 
   /** While the disk has no space for deliveries, even a due message is carried forward. */
   #mustCarry(level: LevelState): boolean {
-    if (this.#carryLeftBytes <= 0 || level.duePosition >= this.#carryBelowPosition) return false
+    if (level.duePosition >= this.#carryBelowPosition) return false
     return leftMs(level) > SOON_MS || this.#context.diskFull('copy')
   }
 
@@ -416,7 +407,6 @@ export class DelaySchedule implements TermService {
       return false
     }
     level.hasSkipped = true
-    this.#carryLeftBytes -= sizeBytes
     this.#countWrite(level, sizeBytes)
     return true
   }

@@ -1,7 +1,7 @@
 /**
  * Abandoned transactions, whose producer never reported an outcome. Their messages are kept in
  * TRANS_CHECK_MAX_TIME_TOPIC, from which RESUME_CHECK_HALF_MESSAGE (323) reopens them. One is
- * reported until it is resumed, committed, discarded, or deleted by retention.
+ * kept and reported until it is resumed, committed or discarded.
  */
 
 import {
@@ -23,6 +23,7 @@ import {
 import { messagesWithKey } from '@ringledger/store'
 import { defaultTopicConfig, type StateRecord } from '@ringledger/store/state'
 import { confirmed, requireServing } from '../../common/context/change-responses.ts'
+import { exclusively } from '../../common/context/exclusively.ts'
 import { failureResponse } from '../../common/context/failures.ts'
 import {
   type BrokerRequest,
@@ -30,14 +31,15 @@ import {
   type Response,
   SUCCESS,
 } from '../../common/context/request.ts'
-import { loaded } from '../../common/context/sliced-requests.ts'
+import { loaded, type Steps } from '../../common/context/sliced-requests.ts'
 import type { OnChange } from '../../common/context/state-changes.ts'
+import { firstStoredMs } from '../../common/messages/moved-messages.ts'
 import { appendFailure, appendMessage, encodeCopy } from '../../common/messages/put-message.ts'
 import { readStoredMessage } from '../../common/messages/read-message.ts'
 import { readWaiting } from '../../common/messages/read-or-repair.ts'
 import { awaitsDeletion, isDiscarded } from '../../common/messages/real-queue.ts'
-import type { Needs, SlicedHandler } from '../context.ts'
-import { deletedTopic, movedHalf, wasCommitted } from './half-message.ts'
+import type { Needs, ProducingContext, SlicedHandler } from '../context.ts'
+import { deletedTopic, movedHalf, wasCommitted, wasReplaced } from './half-message.ts'
 import { GROUP, savedOffset } from './outcome-log.ts'
 
 const TOPIC = SystemTopic.TRANS_CHECK_MAX_TIME
@@ -84,18 +86,22 @@ export function resumeCheck(
   return undefined
 }
 
-/** Earlier messages of the topic were discarded or have expired. */
+/** Earlier messages of the topic were discarded, have moved or have expired. */
 export function firstAbandonedOffset({ store }: Needs<'store'>): number {
   return savedOffset(store, TOPIC)
 }
 
-/** For a message of the topic: whether it was neither resumed, committed late nor deleted. */
+/** For a message of the topic: whether it was not resumed, committed late, deleted or moved. */
 export function isUnresolved(message: MessageView, context: Needs<'store'>): boolean {
-  if (isDiscarded(message, context)) return false
+  if (isDiscarded(message, context) || wasReplaced(context, message)) return false
   return !wasResumed(message, context) && !wasCommitted(context, message)
 }
 
-export const listAbandoned: SlicedHandler = function* ({ ext }, context) {
+export const listAbandoned: SlicedHandler = function* (request, context) {
+  return yield* exclusively(context, TOPIC, listPage(request, context))
+}
+
+function* listPage({ ext }: BrokerRequest, context: ProducingContext): Steps<Response> {
   requireServing(context)
   const endOffset = context.store.queues.maxOffset(TOPIC, 0)
   const from = Math.max(extLong(ext, 'fromOffset', 0), firstAbandonedOffset(context))
@@ -129,7 +135,7 @@ function abandonedAt(
     messageId: properties.get(PropertyName.UNIQ_KEY) ?? '',
     keys: properties.get(PropertyName.KEYS) ?? '',
     offsetMessageId: offsetMessageIdOfHost(context.storeHost, message.physicalOffset),
-    abandonedAtMs: message.storeTimestampMs,
+    abandonedAtMs: firstStoredMs(message),
   }
 }
 
@@ -140,7 +146,9 @@ export const discardAbandoned: SlicedHandler = function* ({ ext }, context) {
     offset > firstAbandonedOffset(context)
       ? { kind: 'offsets', entries: [[TOPIC, GROUP, 0, offset]] }
       : undefined
-  yield* confirmed([endOffset], recordOf, context)
+  // Discarding frees a full disk.
+  context.changes.urgeOffsets()
+  yield* exclusively(context, TOPIC, confirmed([endOffset], recordOf, context))
   return SUCCESS
 }
 

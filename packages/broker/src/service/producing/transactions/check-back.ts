@@ -7,11 +7,12 @@
 
 import type { MessageView } from '@ringledger/protocol'
 import { decodeMessage, PropertyName, ResponseCode, SystemTopic } from '@ringledger/protocol'
-import { CorruptLogError, PENDING, type ReadWait } from '@ringledger/store'
+import { CorruptLogError, orWhenCorrupt, PENDING, type ReadWait } from '@ringledger/store'
 import { addToCount, countIn } from '../../../shared/counts.ts'
 import { RequestError } from '../../common/context/request.ts'
 import type { QueueView } from '../../common/context/store-view.ts'
 import { MessageAges } from '../../common/messages/message-ages.ts'
+import { ageWhenMovedMs } from '../../common/messages/moved-messages.ts'
 import { type Missing, readWaiting } from '../../common/messages/read-or-repair.ts'
 import { awaitsDeletion, isDiscarded } from '../../common/messages/real-queue.ts'
 import type { ProducingContext } from '../context.ts'
@@ -23,20 +24,13 @@ import {
   sendCheck,
 } from './check-requests.ts'
 import type { OnEnded, TransactionCompletions } from './completions.ts'
-import { ownImmunityMs } from './half-message.ts'
+import { ownImmunityMs, wasReplaced } from './half-message.ts'
 import type { OutcomeLog } from './outcome-log.ts'
 import { UncheckedTally } from './unchecked.ts'
 
 const MAX_PER_DUTY = 64
 /** Backoff after a transaction could not be abandoned. */
 const RETRY_MS = 100
-
-/** Transactions that are abandoned because retention wants to delete their half messages. */
-interface Eviction {
-  readonly belowPosition: number
-  next: number
-  dueMs: number
-}
 
 export class CheckBack {
   readonly unchecked: UncheckedTally = new UncheckedTally()
@@ -55,7 +49,6 @@ export class CheckBack {
   #sentBytes = 0
   /** Round-robin counter over the producers of a producer group. */
   #turn = 0
-  #eviction: Eviction | undefined
 
   constructor(
     context: ProducingContext,
@@ -72,8 +65,7 @@ export class CheckBack {
   }
 
   get nextMs(): number {
-    if (this.#wait.isWaiting) return Number.POSITIVE_INFINITY
-    return Math.min(this.#eviction?.dueMs ?? Number.POSITIVE_INFINITY, this.#roundMs)
+    return this.#wait.isWaiting ? Number.POSITIVE_INFINITY : this.#roundMs
   }
 
   /** A round is due or in progress. */
@@ -91,18 +83,7 @@ export class CheckBack {
   }
 
   duty(nowMs: number): boolean {
-    if (this.#wait.isWaiting) return false
-    const belowPosition = this.#context.retention.takeGiveUpPosition()
-    if (belowPosition > 0) {
-      this.#outcomes.beginAt(this.#halves.minOffset)
-      this.#outcomes.saveLater()
-      this.#eviction = { belowPosition, next: 0, dueMs: nowMs }
-    }
-    if (this.#eviction !== undefined && nowMs >= this.#eviction.dueMs) {
-      this.#evict(this.#eviction, nowMs)
-      return true
-    }
-    if (nowMs < this.#roundMs) return false
+    if (nowMs < this.nextMs) return false
     if (this.#roundEnd < 0) this.#beginRound()
     const isDone = this.#advance()
     if (this.#checked.length > 0) this.#outcomes.countChecks(this.#checked)
@@ -117,41 +98,15 @@ export class CheckBack {
     return true
   }
 
-  /** What fails here is tried again after the next round of retention. */
-  #evict(eviction: Eviction, nowMs: number): void {
-    const { table } = this.#outcomes
-    const { maxOffset } = this.#halves
-    let sizeBytes = 0
-    for (let count = 0; count < MAX_PER_DUTY && sizeBytes < MAX_BYTES_AT_ONCE; count++) {
-      const offset = table.nextOpen(eviction.next, maxOffset)
-      const half = offset < maxOffset ? this.#read(offset, true) : undefined
-      if (half === PENDING) return
-      const isRead = typeof half === 'object'
-      if (half === undefined || (isRead && half.physicalOffset >= eviction.belowPosition)) {
-        this.#eviction = undefined
-        return
-      }
-      if (isRead && !this.#completions.isEnding(offset)) {
-        if (!this.#tryToAbandon(half, 'because retention is deleting its log segment')) {
-          eviction.dueMs = nowMs + RETRY_MS
-          return
-        }
-        sizeBytes += half.totalSize
-      }
-      // The message is beyond repair, and would block retention permanently.
-      if (half === 'gone') this.#completions.endLost(offset)
-      eviction.next = offset + 1
-    }
-  }
-
   /** Processes the next open half messages. Returns false if one must be retried. */
   #advance(): boolean {
     let sizeBytes = 0
     for (let count = 0; count < MAX_PER_DUTY && sizeBytes < MAX_BYTES_AT_ONCE; count++) {
       this.#next = this.#outcomes.table.nextOpen(this.#next, this.#roundEnd)
       if (this.#next >= this.#roundEnd) return true
-      const half = this.#completions.isEnding(this.#next) ? 'gone' : this.#read(this.#next, false)
+      const half = this.#completions.isEnding(this.#next) ? 'gone' : this.#read(this.#next)
       if (half === PENDING) return true
+      if (half === 'replaced') this.#completions.endLost(this.#next)
       if (typeof half === 'object') {
         if (!this.#check(half)) return false
         sizeBytes += half.totalSize
@@ -162,22 +117,26 @@ export class CheckBack {
   }
 
   /** The half message, and all that abandoning it reads, if that is due. */
-  #read(offset: number, isEvicted: boolean): MessageView | Missing | typeof PENDING {
-    return this.#context.store.reads.attempt(this.#wait, () => {
-      const half = readWaiting(this.#context, SystemTopic.TRANS_HALF, 0, offset)
-      if (typeof half === 'object' && (isEvicted || this.#isOverdue(half))) {
-        this.#completions.preload(half)
-      }
+  #read(offset: number): MessageView | Missing | 'replaced' | typeof PENDING {
+    const context = this.#context
+    return context.store.reads.attempt(this.#wait, () => {
+      const half = readWaiting(context, SystemTopic.TRANS_HALF, 0, offset)
+      if (typeof half === 'string') return half
+      // An earlier leader may have written its copy, but not the op message.
+      const mayBeReplaced = offset < this.#outcomes.ownFrom
+      if (mayBeReplaced && orWhenCorrupt(false, () => wasReplaced(context, half))) return 'replaced'
+      if (this.#isOverdue(half)) this.#completions.preload(half)
       return half
     })
   }
 
   #ageMs(half: MessageView): number {
-    return this.#ages.ageMs(half.queueOffset, half.storeTimestampMs, this.#halves.maxOffset)
+    const ageMs = this.#ages.ageMs(half.queueOffset, half.storeTimestampMs, this.#halves.maxOffset)
+    return ageMs + ageWhenMovedMs(half)
   }
 
   #isOverdue(half: MessageView): boolean {
-    return this.#checksOf(half) >= this.#context.settings.transactionCheckMax
+    return this.checksOf(half) >= this.#context.settings.transactionCheckMax
   }
 
   #beginRound(): void {
@@ -189,7 +148,7 @@ export class CheckBack {
   /** Returns false if the half message must be retried. */
   #check(half: MessageView): boolean {
     const { settings, stuck } = this.#context
-    const checks = this.#checksOf(half)
+    const checks = this.checksOf(half)
     if (isDiscarded(half, this.#context)) {
       this.#completions.endLost(half.queueOffset)
       return true
@@ -226,7 +185,7 @@ export class CheckBack {
     })
   }
 
-  #checksOf({ properties, queueOffset }: MessageView): number {
+  checksOf({ properties, queueOffset }: MessageView): number {
     const before = countIn(properties.get(PropertyName.TRANSACTION_CHECK_TIMES))
     return addToCount(before, this.#outcomes.table.checksOf(queueOffset))
   }
@@ -266,7 +225,7 @@ export class CheckBack {
   /** Call `preload` first. @throws RequestError when nothing was written */
   abandon(half: MessageView, reason: string, onEnded?: OnEnded): void {
     const key = half.properties.get(PropertyName.UNIQ_KEY) ?? `at position ${half.physicalOffset}`
-    this.#completions.end(half, abandoned(half, this.#checksOf(half)), (failure) => {
+    this.#completions.end(half, abandoned(half, this.checksOf(half)), (failure) => {
       onEnded?.(failure)
       if (failure !== undefined) return
       this.#context.log(

@@ -50,6 +50,10 @@ interface Ending {
 export class TransactionCompletions {
   /** The end of the log when an abandoned transaction was last committed. */
   lateCommitPosition = 0
+  /** The late commits that were begun. */
+  lateCommits = 0
+  /** The offsets of the half messages whose copies are in flight. Nothing else may end them. */
+  readonly moving: Set<number> = new Set()
   readonly #context: TransactionCompletionsContext
   readonly #outcomes: OutcomeLog
   /** By offset of the half message. */
@@ -84,14 +88,14 @@ export class TransactionCompletions {
   }
 
   isEnding(halfOffset: number): boolean {
-    return this.#inFlight.has(halfOffset)
+    return this.#inFlight.has(halfOffset) || this.moving.has(halfOffset)
   }
 
   /** For an attempt: reads all that `end` may read, so that it does not wait for the disk. */
   preload(half: MessageView): void {
     if (this.isEnding(half.queueOffset)) return
     const hasEnded = this.#outcomes.table.hasEnded(half.queueOffset)
-    orWhenCorrupt(false, () => (hasEnded ? this.#isAbandoned(half) : this.#isDone(half)))
+    orWhenCorrupt(false, () => (hasEnded ? this.#isAbandoned(half) : this.isDone(half)))
   }
 
   /**
@@ -100,6 +104,7 @@ export class TransactionCompletions {
    */
   end(half: MessageView, result: MessageCopy | undefined, onEnded: OnEnded): void {
     const { queueOffset } = half
+    if (this.moving.has(queueOffset)) throw appendFailure('BUSY')
     const known = this.#inFlight.get(queueOffset)
     if (known !== undefined) {
       this.#join(known, result, onEnded)
@@ -112,7 +117,7 @@ export class TransactionCompletions {
       return
     }
     const ending: Ending = { halfOffset: queueOffset, onEnded, writes: 'nothing' }
-    const message = !hasEnded && this.#isDone(half) ? undefined : result
+    const message = !hasEnded && this.isDone(half) ? undefined : result
     this.#inFlight.set(queueOffset, ending)
     if (message === undefined) {
       this.#writeOp(ending)
@@ -120,6 +125,7 @@ export class TransactionCompletions {
     }
     const isAbandoned = message.topic === SystemTopic.TRANS_CHECK_MAX_TIME
     ending.writes = hasEnded ? 'late' : isAbandoned ? 'abandoned' : 'commit'
+    if (hasEnded) this.lateCommits += 1
     try {
       this.#write(ending, message)
     } catch (error) {
@@ -187,7 +193,7 @@ export class TransactionCompletions {
   }
 
   /** An earlier leader may have written the message, but not the op message. */
-  #isDone(half: MessageView): boolean {
+  isDone(half: MessageView): boolean {
     const mayBeDone = half.queueOffset < this.#outcomes.ownFrom || isCopy(half)
     return mayBeDone && wasCommitted(this.#context, half)
   }

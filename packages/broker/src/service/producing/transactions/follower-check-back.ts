@@ -12,6 +12,7 @@ import type { StateRecord } from '@ringledger/store/state'
 import { addToCount, countIn } from '../../../shared/counts.ts'
 import type { BrokerService } from '../../common/context/broker-service.ts'
 import { MessageAges } from '../../common/messages/message-ages.ts'
+import { ageWhenMovedMs } from '../../common/messages/moved-messages.ts'
 import { isDiscarded } from '../../common/messages/real-queue.ts'
 import type { ProducingContext } from '../context.ts'
 import {
@@ -138,7 +139,8 @@ export class FollowerCheckBack implements BrokerService {
     const { properties, queueOffset, storeTimestampMs } = half
     const waitMs = ownImmunityMs(half) ?? settings.transactionTimeOut
     const endOffset = store.queues.maxOffset(SystemTopic.TRANS_HALF, 0)
-    if (this.#ages.ageMs(queueOffset, storeTimestampMs, endOffset) <= waitMs) return 0
+    const ageMs = this.#ages.ageMs(queueOffset, storeTimestampMs, endOffset)
+    if (ageMs + ageWhenMovedMs(half) <= waitMs) return 0
     if (isDiscarded(half, this.#context)) return 0
     const connectionId = this.#producerOf(half)
     if (connectionId === undefined) return 0

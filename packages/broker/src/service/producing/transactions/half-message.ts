@@ -7,6 +7,7 @@ import {
   type MessageCopy,
   MessageSysFlag,
   MessageView,
+  offsetMessageIdOfHost,
   PropertyName,
   ResponseCode,
   SystemTopic,
@@ -15,6 +16,7 @@ import {
 import { messagesWithKey } from '@ringledger/store'
 import { RequestError } from '../../common/context/request.ts'
 import { unitOf } from '../../common/context/store-view.ts'
+import { firstOffsetOf, isMoved, movedCopy } from '../../common/messages/moved-messages.ts'
 import type { OutgoingMessage } from '../../common/messages/put-message.ts'
 import { readStoredMessage, reusedBuffer } from '../../common/messages/read-message.ts'
 import type { Needs } from '../context.ts'
@@ -45,6 +47,7 @@ export function toHalfMessage(message: OutgoingMessage, producerGroup: string): 
 /** The message as consumers get it once it is committed. */
 export function toCommitted(half: MessageView, topic: string, queueId: number): MessageCopy {
   const copy = half.copyTo(topic, queueId)
+  if (isMoved(half)) copy.properties.delete(PropertyName.FIRST_STORE_TIME)
   copy.properties.delete(PropertyName.REAL_TOPIC)
   copy.properties.delete(PropertyName.REAL_QUEUE_ID)
   copy.sysFlag = (half.sysFlag & ~TRANSACTION_MASK) | TRANSACTION_COMMIT_TYPE
@@ -55,6 +58,7 @@ export function toCommitted(half: MessageView, topic: string, queueId: number): 
 /** A copy for another topic, with the number of checks so far. */
 export function movedHalf(half: MessageView, topic: string, checks: number): MessageCopy {
   const copy = half.copyTo(topic, 0)
+  copy.properties.delete(PropertyName.FIRST_STORE_TIME)
   copy.properties.set(PropertyName.TRANSACTION_CHECK_TIMES, String(checks))
   return copy
 }
@@ -76,9 +80,42 @@ export function readHalf(context: Needs<'store'>, physicalOffset: number): Messa
   return unit?.physicalOffset === physicalOffset ? half : undefined
 }
 
+/** Clients know a message without a unique key by its offset message id. */
+export function keyOf({ properties, storeHost, physicalOffset }: MessageView): string {
+  return properties.get(PropertyName.UNIQ_KEY) || offsetMessageIdOfHost(storeHost, physicalOffset)
+}
+
+/** The copy that replaces a half message or an abandoned one. The key index must find it. */
+export function keyedCopy(message: MessageView): MessageCopy {
+  const copy = movedCopy(message)
+  if (!message.properties.get(PropertyName.UNIQ_KEY)) {
+    copy.properties.set(PropertyName.UNIQ_KEY, keyOf(message))
+  }
+  return copy
+}
+
+/** The physical offset to which a message of this topic was last moved, if it has moved. */
+export function lastMovedTo(
+  context: Needs<'store'>,
+  topic: string,
+  key: string,
+  firstOffset: number,
+): number | undefined {
+  const copies = messagesWithKey(context, topic, key)
+  return copies.find((copy) => isMoved(copy) && firstOffsetOf(copy) === firstOffset)?.physicalOffset
+}
+
+/** Whether a later copy in its topic has replaced the message. */
+export function wasReplaced(context: Needs<'store'>, message: MessageView): boolean {
+  const position = lastMovedTo(context, message.topic, keyOf(message), firstOffsetOf(message))
+  return position !== undefined && position > message.physicalOffset
+}
+
 /** Whether the message was in the half topic before, at another offset. */
-export function isCopy({ properties }: MessageView): boolean {
+export function isCopy(half: MessageView): boolean {
+  const { properties } = half
   return (
+    isMoved(half) ||
     properties.has(PropertyName.TRANSACTION_CHECK_TIMES) ||
     properties.has(PropertyName.TRANSACTION_PREPARED_QUEUE_OFFSET)
   )

@@ -35,7 +35,7 @@ export function savedOffset({ queues, state }: StoreView, topic: string): number
 }
 
 type OutcomeLogContext = Needs<
-  'clock' | 'log' | 'offsets' | 'port' | 'settings' | 'store' | 'storeHost' | 'topics'
+  'changes' | 'clock' | 'log' | 'offsets' | 'port' | 'settings' | 'store' | 'storeHost' | 'topics'
 >
 
 /** As a `Replay`, it reads the op messages of earlier leaders. */
@@ -136,9 +136,11 @@ export class OutcomeLog extends Replay {
    * leader always finds the two consistent.
    */
   #save(nowMs: number): void {
-    const { offsets, store } = this.#context
+    const { changes, offsets, store } = this.#context
     const { floor } = this.table
     const saved = store.state.offset(SystemTopic.TRANS_HALF, GROUP, 0)
+    // Retention waits for it.
+    if (saved !== floor) changes.urgeOffsets()
     offsets.update(SystemTopic.TRANS_HALF, GROUP, 0, floor, nowMs)
     const opOffset = this.#progress.nextFor(saved)
     offsets.update(SystemTopic.TRANS_OP_HALF, GROUP, 0, opOffset, nowMs)

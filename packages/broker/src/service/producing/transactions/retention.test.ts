@@ -3,16 +3,12 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { DiskLevel } from '@ringledger/base'
-import { offsetMessageIdOfHost, SystemTopic } from '@ringledger/protocol'
 import type { TestBroker } from '../../broker-agent-fake.ts'
 import { send } from '../timers/timer-world-fake.ts'
 import {
   COMMIT,
-  connectProducer,
   delivered,
   end,
-  messagesOf,
-  questions,
   ROLLBACK,
   sendHalf,
   transactionLeader,
@@ -44,37 +40,17 @@ function rounds(broker: TestBroker): void {
   for (let count = 0; count < 12; count++) broker.advance(10_000)
 }
 
-function givenUp(broker: TestBroker) {
-  return messagesOf(broker, SystemTopic.TRANS_CHECK_MAX_TIME)
-}
-
-test('an open transaction is abandoned before its segment is deleted, and can be resumed', (t) => {
-  const open = Array.from({ length: 100 }, (_, number) => `open-${number}`)
+test('with forced deletion, an open transaction moves before its segment is deleted', (t) => {
+  const halves = []
   const broker = withLog(t, (writing) => {
-    for (const body of open) sendHalf(writing, body, PATIENT)
-    end(writing, sendHalf(writing, 'ended', PATIENT), ROLLBACK)
+    for (let at = 0; at < 100; at++) halves.push(sendHalf(writing, `open-${at}`))
+    end(writing, sendHalf(writing, 'ended'), ROLLBACK)
   })
-  sendHalf(broker, 'young', { CHECK_IMMUNITY_TIME_IN_SECONDS: '9999' })
   broker.usedRatios = NEARLY_FULL
   rounds(broker)
   assert.ok(broker.store.logFirstPosition >= 3 * SEGMENT_BYTES)
-  const copies = givenUp(broker)
-  assert.deepEqual(
-    copies.map(({ body }) => body.toString()),
-    open,
-  )
-  assert.match(broker.logLines.join('\n'), /abandoned .* open-0 because retention/)
-  assert.equal(broker.agent.services.transactions.openCount, 1)
-
-  const msgId = offsetMessageIdOfHost(broker.storeHost, copies[0].physicalOffset)
-  assert.equal(broker.request({ code: 323, ext: { msgId } })?.code, 0)
-  broker.advance(1_001_000)
-  broker.disconnect(1)
-  broker.connect(1)
-  connectProducer(broker, 1)
-  broker.advance(30_000)
-  const [question] = questions(broker)
-  assert.equal(end(broker, question, COMMIT, { fromTransactionCheck: 'true' }), 0)
+  assert.equal(broker.agent.services.transactions.openCount, 100)
+  assert.equal(end(broker, halves[0], COMMIT), 0)
   assert.deepEqual(delivered(broker), ['open-0'])
 })
 
@@ -84,11 +60,11 @@ test('a follower keeps the segment of an open transaction', (t) => {
   broker.usedRatios = NEARLY_FULL
   rounds(broker)
   assert.deepEqual(broker.port.trims, [])
-  assert.match(broker.logLines.join('\n'), /the leader must abandon open transactions first/)
+  assert.match(broker.logLines.join('\n'), /the leader must move open transactions first/)
   assert.equal(broker.agent.context.retention.obstacle, 'transactions')
   broker.lead(3)
   rounds(broker)
-  assert.equal(givenUp(broker).length, 1)
+  assert.equal(broker.agent.services.transactions.openCount, 1)
   assert.ok(broker.store.logFirstPosition >= 3 * SEGMENT_BYTES)
 })
 

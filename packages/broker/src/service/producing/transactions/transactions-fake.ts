@@ -20,8 +20,9 @@ export interface Half {
 export function transactionLeader(
   t: { after(callback: () => void): void },
   settings: Partial<NodeSettings> = {},
+  logBytes?: number,
 ): TestBroker {
-  const broker = new TestBroker(settings).lead()
+  const broker = new TestBroker(settings, logBytes).lead()
   t.after(() => broker.close())
   broker.agent.context.topics.create(defaultTopicConfig('T', 2), () => {})
   broker.run()

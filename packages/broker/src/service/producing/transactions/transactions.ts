@@ -35,6 +35,7 @@ import type { Steps } from '../../common/context/sliced-requests.ts'
 import { unitOf } from '../../common/context/store-view.ts'
 import { TermOwner, type TermScope } from '../../common/context/term.ts'
 import { hasId } from '../../common/messages/message-id.ts'
+import { firstStoredMs, isMoved } from '../../common/messages/moved-messages.ts'
 import { appendFailure } from '../../common/messages/put-message.ts'
 import { realQueueOf } from '../../common/messages/real-queue.ts'
 import { StatName } from '../../common/stats/stats.ts'
@@ -43,6 +44,7 @@ import { discardAbandoned, listAbandoned, resumeCheck } from './abandoned.ts'
 import { abandonTransactions } from './abandonment-request.ts'
 import { CheckBack } from './check-back.ts'
 import { TransactionCompletions } from './completions.ts'
+import { currentHalf, survivingHalf } from './current-half.ts'
 import { deletedTopic, ownImmunityMs, readHalf, toCommitted } from './half-message.ts'
 import { OutcomeLog } from './outcome-log.ts'
 
@@ -62,11 +64,13 @@ const END_FIELDS = [
   'msgId',
 ] as const
 
-interface LeaderState {
+export interface LeaderState {
   readonly outcomes: OutcomeLog
   readonly completions: TransactionCompletions
   readonly checkBack: CheckBack
   readonly waiting: EndRequest[]
+  /** The last half messages that were moved, and where their copies end in the log. */
+  moved: { readonly lastOffset: number; readonly endPosition: number }
 }
 
 /**
@@ -88,6 +92,8 @@ export interface EndRequest {
   readonly uniqueKey?: string
   /** After a restore, the offsets of a lost half message could fit a new one. */
   readonly messageId?: string | undefined
+  /** The message's id, by which its copy is found if the half message is gone. */
+  readonly key?: string | undefined
   readonly fallback?: Fallback | undefined
   readonly isCommit: boolean
   /** The request is the producer's reply to a check-back. */
@@ -101,6 +107,7 @@ export class Transactions extends TermOwner<LeaderState> implements BrokerServic
   readonly #context: ProducingContext
   readonly #header = new HeaderScanner(RequestCode.END_TRANSACTION, END_FIELDS)
   #resumedPosition = 0
+  #resumptions = 0
 
   constructor(context: ProducingContext) {
     super()
@@ -108,12 +115,13 @@ export class Transactions extends TermOwner<LeaderState> implements BrokerServic
     const onResumed = (): void => {
       this.#resumedPosition = context.store.appendedPosition
     }
+    const resume = (request: BrokerRequest): Response | undefined => {
+      this.#resumptions += 1
+      return resumeCheck(request, context, onResumed)
+    }
     this.handlers = new Map<number, AnyHandler>([
       [RequestCode.END_TRANSACTION, (request: BrokerRequest) => this.#onEnd(request)],
-      [
-        RequestCode.RESUME_CHECK_HALF_MESSAGE,
-        (request: BrokerRequest) => resumeCheck(request, context, onResumed),
-      ],
+      [RequestCode.RESUME_CHECK_HALF_MESSAGE, resume],
       [RequestCode.ABANDON_TRANSACTIONS, this.#abandon.bind(this)],
       [RequestCode.GET_ABANDONED_TRANSACTIONS, listAbandoned],
       [RequestCode.DISCARD_ABANDONED_TRANSACTIONS, discardAbandoned],
@@ -127,7 +135,13 @@ export class Transactions extends TermOwner<LeaderState> implements BrokerServic
     if (outcomes.ownFrom > 0) outcomes.saveLater(this.#context.settings.transactionCheckInterval)
     const completions = new TransactionCompletions(this.#context, outcomes, scope)
     const checkBack = new CheckBack(this.#context, outcomes, completions)
-    return { outcomes, completions, checkBack, waiting: [] }
+    return {
+      outcomes,
+      completions,
+      checkBack,
+      waiting: [],
+      moved: { lastOffset: -1, endPosition: 0 },
+    }
   }
 
   protected override end({ completions, waiting }: LeaderState): void {
@@ -177,6 +191,11 @@ export class Transactions extends TermOwner<LeaderState> implements BrokerServic
   /** The end of the log when this leader last resumed or committed an abandoned transaction. */
   get resolvedPosition(): number {
     return Math.max(this.#resumedPosition, this.leading?.completions.lateCommitPosition ?? 0)
+  }
+
+  /** Grows as soon as an abandoned transaction may be resumed or committed. */
+  get resolutions(): number {
+    return this.#resumptions + (this.leading?.completions.lateCommits ?? 0)
   }
 
   isOpen(halfOffset: number): boolean | undefined {
@@ -236,6 +255,8 @@ export class Transactions extends TermOwner<LeaderState> implements BrokerServic
       halfOffset,
       physicalOffset,
       messageId: this.#context.offsets.stale.isRecent ? header.text('msgId') : undefined,
+      key:
+        halfOffset < (this.leading?.outcomes.table.floor ?? 0) ? header.text('msgId') : undefined,
       fallback: this.#isIpv6 ? this.#fallbackTo(header.text('msgId')) : undefined,
       isCommit: true,
       fromCheck: false,
@@ -252,6 +273,7 @@ export class Transactions extends TermOwner<LeaderState> implements BrokerServic
       halfOffset: extLong(ext, 'tranStateTableOffset'),
       physicalOffset: extLong(ext, 'commitLogOffset'),
       messageId: this.#context.offsets.stale.isRecent ? ext.msgId : undefined,
+      key: ext.msgId,
       fallback: this.#isIpv6 ? this.#fallbackTo(ext.msgId) : undefined,
       isCommit: outcome === COMMIT,
       fromCheck: extBool(ext, 'fromTransactionCheck', false),
@@ -274,7 +296,14 @@ export class Transactions extends TermOwner<LeaderState> implements BrokerServic
     return { uniqueKey, endPosition: this.#context.store.appendedPosition }
   }
 
-  #halfOf({ physicalOffset, halfOffset, fallback }: EndRequest): MessageView | undefined {
+  #halfOf(end: EndRequest, { outcomes }: LeaderState): MessageView | undefined {
+    const named = this.#namedHalf(end)
+    if (named?.queueOffset === end.halfOffset) return currentHalf(this.#context, outcomes, named)
+    const key = end.uniqueKey ?? end.key
+    return named ?? (key ? survivingHalf(this.#context, outcomes, end.halfOffset, key) : undefined)
+  }
+
+  #namedHalf({ physicalOffset, halfOffset, fallback }: EndRequest): MessageView | undefined {
     const { queues } = this.#context.store
     const unit = fallback?.uniqueKey && unitOf(queues.find(SystemTopic.TRANS_HALF, 0), halfOffset)
     if (!unit || unit.physicalOffset === physicalOffset)
@@ -288,7 +317,7 @@ export class Transactions extends TermOwner<LeaderState> implements BrokerServic
     const { ticket } = end.origin
     const read = (): MessageView | undefined => {
       if (this.leading === undefined || this.#mustWait(end)) return undefined
-      const half = this.#halfOf(end)
+      const half = this.#halfOf(end, this.leading)
       if (half !== undefined) this.leading.completions.preload(half)
       return half
     }
@@ -311,6 +340,8 @@ export class Transactions extends TermOwner<LeaderState> implements BrokerServic
     if (this.leading === undefined) return false
     if (!this.leading.outcomes.isRead || !this.leading.completions.hasCapacity) return true
     const { store } = this.#context
+    const { lastOffset, endPosition } = this.leading.moved
+    if (halfOffset <= lastOffset && store.dispatchedPosition < endPosition) return true
     if (fallback !== undefined && halfOffset >= store.queues.maxOffset(SystemTopic.TRANS_HALF, 0)) {
       return store.dispatchedPosition < fallback.endPosition
     }
@@ -347,11 +378,11 @@ export class Transactions extends TermOwner<LeaderState> implements BrokerServic
     const topic = result?.topic ?? half.properties.get(PropertyName.REAL_TOPIC) ?? ''
     const name = end.isCommit ? StatName.COMMITTED_NUMS : StatName.ROLLED_BACK_NUMS
     const isFirst = !leading.outcomes.table.hasEnded(half.queueOffset)
-    const { storeTimestampMs } = half
+    const storedMs = firstStoredMs(half)
     const { ticket } = end.origin
     leading.completions.end(half, result, (failure) => {
       const context = this.#context
-      if (failure === undefined && isFirst) this.#count(name, topic, storeTimestampMs)
+      if (failure === undefined && isFirst) this.#count(name, topic, storedMs)
       context.respond(ticket, failure === undefined ? SUCCESS : failureResponse(context, failure))
     })
   }
@@ -372,7 +403,8 @@ export class Transactions extends TermOwner<LeaderState> implements BrokerServic
     if (half.properties.get(PropertyName.PRODUCER_GROUP) !== end.producerGroup) {
       throw rejected('The producer group wrong')
     }
-    if (half.queueOffset !== end.halfOffset) {
+    const isCopy = isMoved(half) && half.physicalOffset !== end.physicalOffset
+    if (half.queueOffset !== end.halfOffset && !isCopy) {
       throw rejected('The transaction state table offset wrong')
     }
     const { uniqueKey } = end
@@ -401,8 +433,7 @@ export class Transactions extends TermOwner<LeaderState> implements BrokerServic
     const immunityMs = ownImmunityMs(half)
     if (immunityMs === undefined) return false
     const { clock, settings, skipped } = this.#context
-    const ageMs =
-      clock.wallMs() - half.storeTimestampMs + skipped.sinceStoredMs(half.physicalOffset)
+    const ageMs = clock.wallMs() - firstStoredMs(half) + skipped.sinceStoredMs(half.physicalOffset)
     return ageMs > Math.max(immunityMs, settings.transactionTimeOut)
   }
 

@@ -88,7 +88,7 @@ export class Retention implements BrokerService {
   #why = ''
   #loggedStuck = false
   #blocked: BlockedSegments | undefined
-  #abandonPosition = 0
+  #isHeldByTransaction = false
   #isHeldByPop = false
   /** The first segment that was due in the last round has an unfinished message. */
   #isUnconsumed = false
@@ -253,13 +253,6 @@ export class Retention implements BrokerService {
     this.#movers.push(mover)
   }
 
-  /** The leader must abandon open transactions below this position; 0: none. Once per round. */
-  takeGiveUpPosition(): number {
-    const position = this.#abandonPosition
-    this.#abandonPosition = 0
-    return position
-  }
-
   duty(nowMs: number): boolean {
     if (nowMs < this.nextMs) return false
     return this.#dependencies.store.reads.blocking('retention', () => this.#work(nowMs))
@@ -286,7 +279,7 @@ export class Retention implements BrokerService {
   #beginRound(): void {
     const { settings, clock } = this.#dependencies
     this.#blocked = undefined
-    this.#abandonPosition = 0
+    this.#isHeldByTransaction = false
     this.#isHeldByPop = false
     this.#isUnconsumed = false
     this.obstacle = ''
@@ -355,7 +348,7 @@ export class Retention implements BrokerService {
     const { store, segments } = this.#dependencies
     if (this.#isUnconsumed) return 'unconsumed'
     if (this.#isHeldByPop) return 'pops'
-    if (this.#abandonPosition > 0) return 'transactions'
+    if (this.#isHeldByTransaction) return 'transactions'
     const blockedEnd = this.#blocked?.endPositions[0]
     if (blockedEnd === undefined && this.awaitedPackPosition > 0) return 'history'
     if (blockedEnd === undefined) return segments.list().length > 1 ? 'unexpired' : 'lastSegment'
@@ -386,7 +379,8 @@ export class Retention implements BrokerService {
     const rollsBack = !this.#keeps && diskFull('copy')
     const openPosition = rollsBack ? Number.POSITIVE_INFINITY : openTransactionPosition()
     const ends = batch.filter((end) => end <= openPosition)
-    if (ends.length < batch.length && !this.#keeps) this.#abandonPosition = batch.at(-1) as number
+    this.#isHeldByTransaction = ends.length < batch.length
+    if (this.#isHeldByTransaction && !this.#keeps) this.#block(expired, openPosition, isUrgent)
     // Also on a full disk: the leader keeps these records within about a segment of the log's end.
     const popPosition = ends.length === 0 ? 0 : this.#dependencies.openPopPosition()
     this.#ends = ends.filter((end) => end <= popPosition)
@@ -473,7 +467,7 @@ export class Retention implements BrokerService {
     let cause = ''
     if (this.obstacle === 'unconsumed') cause = ': the oldest one contains unfinished messages'
     else if (this.obstacle === 'transactions')
-      cause = ': the leader must abandon open transactions first'
+      cause = ': the leader must move open transactions first'
     else if (this.obstacle === 'timers') {
       cause = ': the oldest one contains pending timer messages or delayed messages'
     } else if (this.obstacle === 'pops') {
