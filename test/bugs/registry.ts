@@ -11,6 +11,7 @@ import { CALM } from './sets/calm.ts'
 import { CAPACITY } from './sets/capacity.ts'
 import { CLUSTER } from './sets/cluster.ts'
 import { CORE } from './sets/core.ts'
+import { DEPLOYMENTS } from './sets/deployments.ts'
 import { DERIVED } from './sets/derived.ts'
 import { DRAIN } from './sets/drain.ts'
 import { GRAY } from './sets/gray.ts'
@@ -60,6 +61,7 @@ export const BUGS: readonly Bug[] = [
   MODEL,
   DERIVED,
   SHAPES,
+  DEPLOYMENTS,
   QUEUES,
   ACCESS,
   VALUES,

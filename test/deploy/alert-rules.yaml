@@ -230,7 +230,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, cluster: C, consumer_group: g, topic: T }
             exp_annotations:
-              summary: Consumers of g have different subscriptions to T, and miss messages
+              summary: Consumers of g have different subscriptions to T, which can stall its queues
               description: "NONE: c. TAG paid: a,b. Give each application its own consumer group."
 
   - name: transactions that are open, abandoned, and then resumed

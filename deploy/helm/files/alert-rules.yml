@@ -265,7 +265,7 @@ groups:
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: "Consumers of {{ $labels.consumer_group }} have different subscriptions to {{ $labels.topic }}, and miss messages"
+          summary: "Consumers of {{ $labels.consumer_group }} have different subscriptions to {{ $labels.topic }}, which can stall its queues"
           description: >-
             {{ range printf "max by (subscription, clients) (ringledger_mixed_subscriptions{cluster=%q, consumer_group=%q, topic=%q})"
             $labels.cluster $labels.consumer_group $labels.topic | query | sortByLabel "subscription"

@@ -290,6 +290,7 @@ export const CHINESE = {
   'Not included: {replicas}': '未包含：{replicas}',
   'not replicating': '未在复制',
   'not subscribed': '未订阅',
+  'not yet known to the new leader': '新的 Leader 尚不知道',
   'not text; in base64:': '非文本，Base64 编码：',
   'Nothing found.': '没有结果。',
   'Offset id': 'Offset 消息 ID',
@@ -458,8 +459,8 @@ export const CHINESE = {
   'The window of queue {queueId} of {topic} on {broker} is full. The key "{key}" has {count} of its {size} messages. Waiting behind it: {unread}.':
     '{broker} 上 {topic} 的队列 {queueId} 窗口已满。其 {size} 条消息中有 {count} 条属于 Key“{key}”。窗口之后等待的消息：{unread} 条。',
   'There is no ACL entry.': '没有 ACL 条目。',
-  'These consumers miss messages. Give each application its own consumer group, or all consumers the same subscriptions.':
-    '这些消费者会漏收消息。请为每个应用使用单独的消费者组，或让所有消费者的订阅关系保持一致。',
+  'Queues can stall while these consumers differ. Give each application its own consumer group, or all consumers the same subscriptions.':
+    '这些消费者不一致期间，队列可能停滞。请为每个应用使用单独的消费者组，或让所有消费者的订阅关系保持一致。',
   'This broker version reports only consumer offsets.': '该版本的 Broker 只提供消费位点。',
   'This cluster requires authentication.': '该集群需要认证。',
   'This consumer group has no offsets yet.': '该消费者组还没有消费位点。',

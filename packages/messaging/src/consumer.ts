@@ -6,6 +6,7 @@
  * - At most twice its concurrency run or could start, and one more for each broker group. Messages
  *   that wait in an ordered queue do not count, so that one queue cannot stop the others.
  */
+import { randomUUID } from 'node:crypto'
 import { performance } from 'node:perf_hooks'
 import { clearInterval, clearTimeout, setImmediate, setInterval, setTimeout } from 'node:timers'
 import { groupNameProblem, PropertyName } from '@ringledger/protocol'
@@ -172,6 +173,8 @@ export class PopConsumer {
       if (!this.isClosing) this.#fill()
       else if (this.#jobs.size + this.#requests.size === 0) {
         clearInterval(this.#timer)
+        for (const source of this.#sources.values()) source.leave()
+        this.#sources.clear()
         this.#end()
       }
     })
@@ -391,6 +394,7 @@ function subscriptionOf(options: ConsumeOptions): Subscription {
   check(from === 'first' || from === 'last', "from must be 'first' or 'last'")
   return {
     consumerGroup: group,
+    clientId: `${process.pid}@${randomUUID()}`,
     expType: sql === undefined ? 'TAG' : 'SQL92',
     exp: sql ?? tags?.map(checkTag).join('||') ?? '*',
     initMode: from === 'first' ? 0 : 1,

@@ -27,6 +27,8 @@ import type { Route } from './route.ts'
 
 export interface Subscription {
   readonly consumerGroup: string
+  /** By it, a broker knows for how long this consumer wants the messages of its filter. */
+  readonly clientId: string
   readonly expType: 'TAG' | 'SQL92'
   readonly exp: string
   readonly initMode: 0 | 1
@@ -164,7 +166,7 @@ export class Source {
   async hide(message: Popped, forMs: number, suspend = false): Promise<void> {
     await message.renewal
     const { r, q, so, pt, it, rq } = message.receipt
-    const { consumerGroup } = this.#subscription
+    const { consumerGroup, clientId } = this.#subscription
     const { queueOffset: offset } = message.stored
     const retryTopic = `${retryTopicOf(consumerGroup)}${r === '1' ? '_' : '+'}${this.#route.topic}`
     const invisibleTime = Math.max(1, Math.min(forMs, MAX_DELAY_MS))
@@ -173,6 +175,7 @@ export class Source {
     const ext = {
       ...place,
       consumerGroup,
+      clientId,
       bname: this.brokerName,
       extraInfo,
       invisibleTime,
@@ -182,6 +185,16 @@ export class Source {
     const request = { code: RequestCode.CHANGE_MESSAGE_INVISIBLETIME, ext }
     message.receipt = receiptOf(r, q, offset, await this.#call(request, message.hiddenUntilMs))
     message.hiddenUntilMs = sentMs + invisibleTime
+  }
+
+  /** Consumers with other filters then stop waiting for this one. If it fails, they wait longer. */
+  leave(): void {
+    const { consumerGroup, clientId: clientID } = this.#subscription
+    const request = { code: RequestCode.UNREGISTER_CLIENT, ext: { consumerGroup, clientID } }
+    this.#route
+      .leaderOf(this.brokerName)
+      .then((connection) => connection.request(request, REQUEST_MS))
+      .catch(() => {})
   }
 
   /** The message must be acknowledged afterwards. */

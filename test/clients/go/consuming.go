@@ -28,9 +28,11 @@ func (c *consuming) join(args arguments) error {
 		consumer.WithNameServer(primitive.NamesrvAddr{c.nameServer}),
 		consumer.WithGroupName(args["group"]),
 		consumer.WithInstance(name),
-		consumer.WithConsumeFromWhere(consumer.ConsumeFromFirstOffset),
 		consumer.WithConsumerOrder(orderly),
 		consumer.WithConsumeGoroutineNums(4),
+	}
+	if args["from"] != "last" {
+		options = append(options, consumer.WithConsumeFromWhere(consumer.ConsumeFromFirstOffset))
 	}
 	if args["broadcast"] == "true" {
 		options = append(options, consumer.WithConsumerModel(consumer.BroadCasting))

@@ -144,7 +144,10 @@ public final class ClientDriver {
           consuming.retryRoute(arguments, answer);
           break;
         case "leave":
-          consuming.leave(arguments);
+          if (!Pulling.leave(arguments)) consuming.leave(arguments);
+          break;
+        case "poll":
+          Pulling.poll(nameServerOf(consuming), arguments);
           break;
         case "serve":
           Replying.serve(nameServerOf(consuming), arguments);

@@ -2,6 +2,7 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
+import java.util.concurrent.ConcurrentHashMap;
 import org.apache.rocketmq.client.consumer.DefaultLitePullConsumer;
 import org.apache.rocketmq.client.consumer.DefaultMQPullConsumer;
 import org.apache.rocketmq.client.consumer.PullResult;
@@ -10,11 +11,41 @@ import org.apache.rocketmq.common.consumer.ConsumeFromWhere;
 import org.apache.rocketmq.common.message.MessageExt;
 import org.apache.rocketmq.common.message.MessageQueue;
 
-/** Pull consumers. They end when they have what was asked for. */
+/** Pull consumers. They end when they have what was asked for, or when they leave. */
 final class Pulling {
   private static final long GIVE_UP_MS = 180_000;
 
+  private static final ConcurrentHashMap<String, DefaultLitePullConsumer> POLLING =
+      new ConcurrentHashMap<>();
+
   private Pulling() {}
+
+  /** A lite pull consumer that polls and commits in the background until `leave`. */
+  static void poll(String nameServer, ClientDriver.Arguments arguments) throws Exception {
+    String member = arguments.text("member");
+    DefaultLitePullConsumer consumer = new DefaultLitePullConsumer(arguments.text("group"));
+    consumer.setNamesrvAddr(nameServer);
+    consumer.setInstanceName(member);
+    if (!arguments.text("from", "").equals("last")) {
+      consumer.setConsumeFromWhere(ConsumeFromWhere.CONSUME_FROM_FIRST_OFFSET);
+    }
+    consumer.subscribe(arguments.text("topic"), arguments.text("tags", "*"));
+    consumer.start();
+    POLLING.put(member, consumer);
+    new Thread(
+            () -> {
+              while (POLLING.containsKey(member)) {
+                for (MessageExt message : consumer.poll(200)) say(member, message);
+              }
+              consumer.shutdown();
+            })
+        .start();
+  }
+
+  /** False if the member is not one of those. */
+  static boolean leave(ClientDriver.Arguments arguments) {
+    return POLLING.remove(arguments.text("member")) != null;
+  }
 
   /**
    * The lite pull consumer. Gets `count` messages of a subscription or, by assigning the queues and

@@ -8,6 +8,7 @@ import { Audit } from './audit.ts'
 import { shareSubscriptions } from './backlogs.ts'
 import { Cluster } from './cluster.ts'
 import { deleteRunning, dropTopic } from './deletions.ts'
+import { DeploymentsSequence } from './deployments/sequence.ts'
 import { DerivedSequence } from './derived/sequence.ts'
 import { whileDisksAreFull } from './full-disks.ts'
 import { replaceNameServer } from './message-groups.ts'
@@ -48,7 +49,12 @@ export async function runScript(
     failure ||= error instanceof SimFailure ? error.message : `${(error as Error).stack ?? error}`
   }
   process.on('unhandledRejection', onRejection)
-  const others = { shapes: ShapesSequence, derived: DerivedSequence, queues: QueuesSequence }
+  const others = {
+    shapes: ShapesSequence,
+    derived: DerivedSequence,
+    queues: QueuesSequence,
+    deployments: DeploymentsSequence,
+  }
   const Runner = others[setup?.verb as keyof typeof others] ?? Sequence
   await cluster.loop.run(() => new Runner(cluster, setup as Step).run(steps)).catch(onRejection)
   // Node.js reports rejections that nobody handles only when its own event loop turns.

@@ -207,7 +207,7 @@ export const METRICS: Readonly<Record<string, MetricDefinition>> = {
 
   ringledger_role: gauge('1 for the Raft role of this replica.', 'role'),
   ringledger_mixed_subscriptions: gauge(
-    'Consumers with this subscription to a topic, while others of their consumer group differ so that messages are missed. `clients` names up to 3.',
+    'Consumers with this subscription to a topic, while others of their consumer group differ so that queues can stall. `clients` names up to 3.',
     'consumer_group',
     'topic',
     'subscription',

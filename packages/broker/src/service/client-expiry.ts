@@ -14,7 +14,14 @@ const SCAN_MS = 10_000
 const RELEASE_MS = 1_000
 
 type ClientExpiryContext = Needs<
-  'connections' | 'consumers' | 'port' | 'producers' | 'rebalanceNotifier' | 'settings' | 'store'
+  | 'clock'
+  | 'connections'
+  | 'consumers'
+  | 'port'
+  | 'producers'
+  | 'rebalanceNotifier'
+  | 'settings'
+  | 'store'
 >
 
 export class ClientExpiry implements BrokerService {

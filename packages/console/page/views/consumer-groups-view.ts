@@ -350,6 +350,7 @@ function differences({ mixedSubscriptions }: Connections): ComponentChild {
   const names: Record<string, string> = {
     NONE: t('not subscribed'),
     BROADCASTING: t('broadcasting'),
+    UNKNOWN: t('not yet known to the new leader'),
   }
   const rows = mixedSubscriptions.map(({ topic, type, expression, consumers, clientIds }) => [
     topic,
@@ -358,7 +359,7 @@ function differences({ mixedSubscriptions }: Connections): ComponentChild {
     [...clientIds, ...(consumers > clientIds.length ? ['…'] : [])].join(', '),
   ])
   const advice = t(
-    'These consumers miss messages. Give each application its own consumer group, or all consumers the same subscriptions.',
+    'Queues can stall while these consumers differ. Give each application its own consumer group, or all consumers the same subscriptions.',
   )
   return html`<section class="card"><h2>${t('Subscriptions differ')}</h2>
     <p class="bad">${advice}</p>

@@ -17,6 +17,18 @@ test('the finding names the consumer group, the clients and the difference', () 
   assert.match(problem, /Orders: tags "paid" \(a, b and 1 more\), not subscribed \(c\)$/)
 })
 
+test('the finding says for whom queues wait', () => {
+  const absent = { topic: 'Orders', consumers: 0, clientIds: [] }
+  const variants = [
+    { ...absent, type: 'TAG', expression: 'refund', waitingQueues: 2 },
+    { ...absent, type: 'UNKNOWN', expression: '', waitingQueues: 1 },
+  ]
+  const [{ problem }] = findMixedSubscriptions({ mixed: new Map([['billing', variants]]) })
+  assert.match(problem, /so queues wait at messages that only other consumers want/)
+  assert.match(problem, /tags "refund" \(a consumer that has left .*; 2 queues wait for it\)/)
+  assert.match(problem, /an unknown filter \(.* the new leader.*; 1 queue waits for it\)$/)
+})
+
 test('a suggested command quotes the consumer group', () => {
   const [{ advice }] = findDeadLetters({ deadLetters: [{ group: 'billing|old', messages: 1 }] })
   assert.match(advice, /deadLetterList -g 'billing\|old',/)

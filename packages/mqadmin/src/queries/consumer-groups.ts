@@ -18,6 +18,7 @@ import {
   versionName,
 } from '@ringledger/protocol'
 import type { Admin } from '../client/admin.ts'
+import { amount } from '../client/text.ts'
 import type { Section } from '../client/view.ts'
 import { type Broker, respondingAddress } from './queries.ts'
 import { queueEntries } from './queue-keys.ts'
@@ -213,13 +214,18 @@ export interface ConsumerGroupConnections {
 /** The consumers that subscribe to a topic in one way, while others differ. */
 export interface SubscriptionVariant {
   topic: string
-  /** TAG, SQL92, NONE or BROADCASTING. */
+  /** TAG, SQL92, NONE, BROADCASTING, or UNKNOWN after a failover. */
   type: string
   expression: string
   consumers: number
   /** The first few. */
   clientIds: string[]
+  /** The queues whose next message is for these consumers, while others have them. */
+  waitingQueues?: number
 }
+
+const UNLISTED = 'a consumer that has left in the last minute, or is behind a proxy'
+const AFTER_FAILOVER = 'a consumer may not have reached the new leader, for up to a minute'
 
 /** `tags "paid" (10.0.0.1@1, 10.0.0.2@1 and 4 more)` */
 export function variantText({
@@ -227,6 +233,7 @@ export function variantText({
   expression,
   consumers,
   clientIds,
+  waitingQueues,
 }: SubscriptionVariant): string {
   const names: Record<string, string> = {
     TAG: 'tags',
@@ -235,7 +242,12 @@ export function variantText({
   }
   const more = consumers > clientIds.length ? ` and ${consumers - clientIds.length} more` : ''
   const filter = expression === '' ? '' : ` "${expression}"`
-  return visible(`${names[type] ?? type}${filter} (${clientIds.join(', ')}${more})`)
+  const who = consumers > 0 ? `${clientIds.join(', ')}${more}` : UNLISTED
+  const waits = waitingQueues
+    ? `; ${amount(waitingQueues, 'queue waits', 'queues wait')} for it`
+    : ''
+  if (type === 'UNKNOWN') return `an unknown filter (${AFTER_FAILOVER}${waits})`
+  return visible(`${names[type] ?? type}${filter} (${who}${waits})`)
 }
 
 function variantsIn(mixed: unknown): SubscriptionVariant[] {
@@ -243,13 +255,17 @@ function variantsIn(mixed: unknown): SubscriptionVariant[] {
   return listOf(mixed).flatMap((entry) => {
     const { topic, variants } = asJsonObject(entry, 'a mixed subscription')
     return listOf(variants).map((variant) => {
-      const { type, expression, consumers, clientIds } = asJsonObject(variant, 'a subscription')
+      const { type, expression, consumers, clientIds, waitingQueues } = asJsonObject(
+        variant,
+        'a subscription',
+      )
       return {
         topic: String(topic),
         type: String(type),
         expression: String(expression),
         consumers: Number(consumers),
         clientIds: listOf(clientIds).map(String),
+        ...(waitingQueues !== undefined && { waitingQueues: Number(waitingQueues) }),
       }
     })
   })

@@ -28,6 +28,8 @@ const FIRST_ROW_IDS = {
   /** The log positions at which a lane opened and closed, by span instead of by queue. */
   spanFrom: 11_000_000,
   spanTo: 12_000_000,
+  /** Of the whole topic: a hash of the consumers' filter, or that they have several. */
+  filterMark: 13_000_000,
 } as const
 
 type RowKind = keyof typeof FIRST_ROW_IDS

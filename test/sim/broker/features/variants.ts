@@ -248,19 +248,22 @@ function splice(random: Random): Variant {
 
 /**
  * Few have all other clients. By default, every fifth has two broker groups, and every fourth
- * tiered storage.
+ * tiered storage. The second half of each block has a new consumer group, or a new tag.
  */
 function keys(random: Random, seed: number): Variant {
   const block = randomBetween(random, 0, 10) * BLOCK_SEEDS
   const first =
     (seed % 5 === 4 ? firstSeedOf('groups') : 0) + (seed % 4 === 3 ? firstSeedOf('tiered') : 0)
   const limits = drawLimits(random, KEY_LIMITS)
+  const isDeployed = seed % BLOCK_SEEDS >= BLOCK_SEEDS / 2
   const apply = each((base) => {
     const maxKeyOrderMessages = pick(random, [24, 400_000, 400_000, 400_000])
     const keys = {
       consumers: pick(random, KEY_CONSUMERS),
       hasSmallWindows: Math.min(maxKeyOrderMessages, limits[KEY_WINDOW] as number) < 100,
       resets: random() < 0.4,
+      startsAtCreation: isDeployed && seed % 3 === 0,
+      addsTag: isDeployed && seed % 3 > 0,
     }
     return {
       ...base,

@@ -22,6 +22,10 @@ import type { KeyScenario } from './scenario.ts'
 const GROUP = 'ByKey'
 const FAILING_KEY = 'x'
 const KEYS = [...'aaabcdefgh', FAILING_KEY, FAILING_KEY]
+const OLD_TAGS = 'Wanted'
+const NEW_TAGS = 'Wanted||Added'
+/** Until the log says that the filters differ. */
+const MARKED_MS = 2_000
 const RETRY_MS = 600
 /** The messages of a push consumer return so long after it has lost its connection. */
 const RETURN_MS = 1_000
@@ -36,6 +40,8 @@ interface Received {
   readonly body: string
   readonly queueId: number
   readonly offset: number
+  /** Of the request. */
+  readonly tags: string
   acknowledge(): Promise<boolean>
   fail(): Promise<boolean>
 }
@@ -74,9 +80,24 @@ export class KeyClients implements Model {
     await new Operator(this.#world).admitApplications()
     await this.#admin.insist(createTopic(topic, tiering && '+tiered.retention.time=90d'))
     await this.#admin.insist({ code: RequestCode.UPDATE_AND_CREATE_SUBSCRIPTIONGROUP, body })
-    // Without an offset, a gRPC consumer would start at the end once the first message is deleted.
-    for (const queueId of QUEUE_IDS) await this.#admin.insist(this.#resetRequest(queueId, 0))
+    for (const queueId of this.#keys.startsAtCreation ? [] : QUEUE_IDS) {
+      await this.#admin.insist(this.#resetRequest(queueId, 0))
+    }
+    if (this.#keys.addsTag) await this.#beginDeployment()
     for (let count = 0; count < 16; count++) await this.#send(this.#admin)
+  }
+
+  /** Both versions have polled before the first fault. */
+  async #beginDeployment(): Promise<void> {
+    const names = { consumerGroup: GROUP, topic: this.#topic, order: true }
+    for (const exp of [OLD_TAGS, NEW_TAGS]) {
+      while (!(await pop(this.#admin.askAt(), { ...names, exp })).isServed);
+    }
+    await this.#world.loop.pass(MARKED_MS)
+  }
+
+  #tagsOf(isFirst: boolean): string {
+    return this.#keys.addsTag && (!isFirst || this.#isHealed) ? NEW_TAGS : OLD_TAGS
   }
 
   start(): void {
@@ -89,8 +110,8 @@ export class KeyClients implements Model {
       this.#recoveredMs = world.loop.nowMs + RECOVERY_MS
     })
     for (const [at, kind] of this.#keys.consumers.entries()) {
-      if (kind === 'remoting') this.#startPopping(new SimClient(world, `keyPopper${at}`))
-      else this.#startReceiving(`keyReceiver${at}`, kind === 'push')
+      if (kind === 'remoting') this.#startPopping(new SimClient(world, `keyPopper${at}`), at === 0)
+      else this.#startReceiving(`keyReceiver${at}`, kind === 'push', at === 0)
     }
     this.#admin.run(async () => {
       while (world.phase !== 'idle') {
@@ -118,22 +139,24 @@ export class KeyClients implements Model {
   async #send(client: SimClient): Promise<void> {
     const { random } = this.#world
     const key = pick(random, KEYS)
-    const tag = random() < 0.1 ? 'Unwanted' : 'Wanted'
+    // During a deployment, a new leader would wait for a minute at a message that nobody wants.
+    const [other, share] = this.#keys.addsTag ? ['Added', 0.3] : ['Unwanted', 0.1]
+    const tag = random() < share ? other : 'Wanted'
     const name = `${key}${tag}${this.#sentCount++}`
     const ledger = pick(random, this.#ledgers)
     const properties = new Map(Object.entries({ UNIQ_KEY: name, TAGS: tag, __SHARDINGKEY: key }))
     const fields = { e: ledger.queueId, i: formatProperties(properties) }
     const body = `${name} ${'.'.repeat(pick(random, [0, 100, 1_200]))}`
     const response = await client.ask(plainSend(this.#topic, body, fields), name)
-    if (response?.code !== SUCCESS || tag !== 'Wanted') return
+    if (response?.code !== SUCCESS || tag === 'Unwanted') return
     ledger.note(name, Number(response.ext.queueOffset))
   }
 
-  #startPopping(client: SimClient): void {
+  #startPopping(client: SimClient, isFirst: boolean): void {
     const world = this.#world
     const { invisibleMs } = world.scenario
     const names = { consumerGroup: GROUP, topic: this.#topic }
-    const wanted = { ...names, order: true, exp: 'Wanted', invisibleTime: invisibleMs }
+    const wanted = { ...names, order: true, invisibleTime: invisibleMs }
     client.run(async () => {
       let attemptId = ''
       for (let isServed = false; world.phase !== 'idle';) {
@@ -142,12 +165,19 @@ export class KeyClients implements Model {
         const pollTime = `${isLong ? LONG_POLL_MS : pick(world.random, [0, 1_200])}`
         const maxMsgNums = pick(world.random, ['2', '8'])
         attemptId ||= `${++this.#attemptCount}`
-        const result = await pop(client.askAt(), { ...wanted, attemptId, pollTime, maxMsgNums })
+        const exp = this.#tagsOf(isFirst)
+        const result = await pop(client.askAt(), {
+          ...wanted,
+          exp,
+          attemptId,
+          pollTime,
+          maxMsgNums,
+        })
         if (result.code !== undefined) attemptId = ''
         isServed = result.isServed
         for (const one of result.messages) {
           this.#handle(client, askedMs, invisibleMs, {
-            ...{ body: one.text, queueId: one.queueId, offset: one.offset },
+            ...{ body: one.text, queueId: one.queueId, offset: one.offset, tags: exp },
             acknowledge: async () => (await one.ack())?.code === SUCCESS,
             fail: async () => (await one.changeInvisibleTime(RETRY_MS)) !== undefined,
           })
@@ -157,7 +187,7 @@ export class KeyClients implements Model {
     })
   }
 
-  #startReceiving(name: string, isPush: boolean): void {
+  #startReceiving(name: string, isPush: boolean, isFirst: boolean): void {
     const world = this.#world
     const { invisibleMs } = world.scenario
     const consumer = { group: GROUP, clientType: isPush ? ClientType.PUSH : ClientType.SIMPLE }
@@ -167,17 +197,19 @@ export class KeyClients implements Model {
       count: { value: world.count.bind(world) },
     })
     const client = new SimGrpcClient(view, name, this.#topic, consumer)
-    const wanted = { batchSize: 8, invisibleMs, pollMs: POLL_MS, filter: { expression: 'Wanted' } }
+    const wanted = { batchSize: 8, invisibleMs, pollMs: POLL_MS }
     const receive = async (queueId: number): Promise<void> => {
       const queue = client.queues[queueId]
       if (queue === undefined) return
       const call = client.callAt(() => client.addressOf(queue))
       const grpc = new GrpcConsumer(call, GROUP, this.#topic)
       const askedMs = world.loop.nowMs
-      for (const message of (await grpc.receive({ ...wanted, queue, isPush })).messages) {
+      const filter = { expression: this.#tagsOf(isFirst) }
+      for (const message of (await grpc.receive({ ...wanted, queue, isPush, filter })).messages) {
         const { queueId, queueOffset } = message.systemProperties
         this.#handle(client.process, askedMs, isPush ? RETURN_MS : invisibleMs, {
           ...{ body: `${message.body}`, queueId, offset: Number(queueOffset) },
+          tags: filter.expression,
           acknowledge: async () => (await grpc.ack(message)) === GrpcCode.OK,
           fail: async () => (await grpc.changeInvisibleTime(message, RETRY_MS)) === GrpcCode.OK,
         })
@@ -199,7 +231,8 @@ export class KeyClients implements Model {
     const delivery: Delivery = { askedMs, receivedMs: loop.nowMs, heldUntilMs: askedMs + heldMs }
     world.say(client.name, `gets ${name} at ${received.queueId}/${received.offset}`)
     world.count('keyDeliveries')
-    ensure(!name.includes('Unwanted'), `${name} is delivered despite the filter`)
+    const tag = name.slice(1).replace(/\d+$/, '')
+    ensure(received.tags.split('||').includes(tag), `${name} is delivered despite the filter`)
     ledger.onDelivered(ledger.note(name, received.offset), delivery)
     this.#deliveredMs = loop.nowMs
     client.run(async () => {

@@ -104,9 +104,14 @@ export class Consuming {
   }
 
   leave(connectionId: number, group: string, clientId: string): void {
-    this.#context.consumers.dropPopClient(connectionId, group, clientId)
+    this.endPops(connectionId, group, clientId)
     const hasLeft = this.#context.consumers.registration.unregister(connectionId, group, clientId)
     if (hasLeft) this.#context.rebalanceNotifier.onMembersChanged(group)
+  }
+
+  /** Also for a client that this replica knows only by its pops. */
+  endPops(connectionId: number, group: string, clientId: string): void {
+    this.#context.consumers.dropPopClient(connectionId, group, clientId)
   }
 
   /** A gRPC consumer has asked for the topic's route. Its filter is known after its first pop. */

@@ -124,8 +124,11 @@ export class GrpcClients {
       consuming.leave(connectionId, name, client.id)
       groups.add(name)
     }
-    // A reader is its caller's own, so this needs no permission.
-    for (const group of groups) call.operations.readers.leading?.end(consumingNameOf(call, group))
+    // A reader and the filter of its pops are the caller's own, so this needs no permission.
+    for (const group of groups) {
+      call.operations.readers.leading?.end(consumingNameOf(call, group))
+      consuming.endPops(call.request.ticket.connectionId, group, call.clientId)
+    }
     call.reply(OK)
   }
 
@@ -218,7 +221,8 @@ function consumerOf(
     consumeFromWhere: 'CONSUME_FROM_LAST_OFFSET',
     subscriptions: subscription.subscriptions.map(({ topic, expression }) => {
       const type = expression?.type === FilterType.SQL ? 'SQL92' : 'TAG'
-      return subscriptionOf(topic.name, expression?.expression, 0, type)
+      const stated = subscriptionOf(topic.name, expression?.expression, 0, type)
+      return expression?.expression ? stated : { ...stated, lacksExpression: true }
     }),
   }
 }

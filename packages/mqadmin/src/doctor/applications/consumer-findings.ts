@@ -54,9 +54,12 @@ export function findMixedSubscriptions({ mixed }: ClusterFacts): Finding[] {
       Map.groupBy(variants, ({ topic }) => topic),
       ([topic, list]) => `${visible(topic)}: ${list.map(variantText).join(', ')}`,
     )
+    const effect = variants.some(({ waitingQueues }) => waitingQueues)
+      ? 'so queues wait at messages that only other consumers want'
+      : 'which can stall its queues'
     return {
       kind: 'mixedSubscriptions',
-      problem: `${group} has consumers with different subscriptions, which miss messages. ${topics.join('; ')}`,
+      problem: `${group} has consumers with different subscriptions, ${effect}. ${topics.join('; ')}`,
       advice:
         'unless a deployment is in progress, give each application its own consumer group, or all consumers the same subscriptions',
       group,

@@ -68,13 +68,26 @@ export class Selector {
     this.#condition = filter?.condition
   }
 
+  /** The messages of one or more selectors, none of which has a share. */
+  static anyOf(selectors: readonly Selector[]): Selector {
+    if (selectors.some((one) => !one.hasTags && !one.readsMessages)) return new Selector([])
+    if (selectors.every((one) => one.hasTags)) {
+      return new Selector(selectors.flatMap((one) => one.#tags))
+    }
+    const conditions = selectors.map((one) => one.#asCondition())
+    const condition = conditions.reduce((left, right) => ({ kind: 'or', left, right }))
+    return new Selector([], { condition, program: filterProgram(condition) })
+  }
+
   /** Its messages in the share. Each is read anyway, so the tags become part of the condition. */
   within(share: Share): Selector {
+    return new Selector([], { condition: this.#asCondition(), program: undefined }, share)
+  }
+
+  #asCondition(): Expression {
+    if (!this.hasTags) return this.#condition ?? ALWAYS
     const property = propertyNamed(PropertyName.TAGS)
-    const condition: Expression = this.hasTags
-      ? { kind: 'in', property, texts: new Set(this.#tags), isNegated: false }
-      : (this.#condition ?? ALWAYS)
-    return new Selector([], { condition, program: undefined }, share)
+    return { kind: 'in', property, texts: new Set(this.#tags), isNegated: false }
   }
 
   /** Only if it `readsMessages`. */

@@ -414,7 +414,7 @@ export class PopService extends TermOwner<LeaderState> implements BrokerService 
   }
 
   #onChangeTime(request: BrokerRequest): undefined {
-    const { ticket } = request
+    const { ticket, ext } = request
     const { clock, consumers } = this.#context
     const message = this.#messageIn(request)
     consumers.readModes.noteRenewal(
@@ -423,6 +423,7 @@ export class PopService extends TermOwner<LeaderState> implements BrokerService 
       ticket.connectionId,
       clock.monotonicMs(),
     )
+    consumers.noteRenewal(ticket.connectionId, message.group, ext.clientId ?? '')
     this.changeInvisibleTime(
       message,
       readTimeChange(request),

@@ -11,6 +11,7 @@ import type { ConsumingContext } from '../context.ts'
 import { ownedPart } from '../scan/find-messages.ts'
 import { runFiltered } from '../scan/pull-filter.ts'
 import { PullScan } from '../scan/pull-scan.ts'
+import { pullContestOf } from './own-subscriptions.ts'
 import type { CheckedPull } from './pull-request.ts'
 
 /** More than the pull's own scan, so that the accounting catches up with the consumer. */
@@ -39,6 +40,8 @@ export function noteFilteredMessages(
     if (scan.code === ResponseCode.PULL_OFFSET_MOVED) return
     const owned = ownedPart(checked, context)
     if (!mayLeaveFiltered(owned, ticket, context) || !offsets.hasAny(topic, group)) return
+    // Another consumer may want what this filter rejects.
+    if (pullContestOf(checked, context) !== undefined) return
     const known = Math.max(0, offsets.firstUnconsumed(topic, group, queueId))
     offset = skipRejected(queue, Math.max(known, scan.minOffset), owned, context)
     if (offset >= checked.pull.queueOffset) offset = Math.max(offset, scan.nextBeginOffset)

@@ -4,6 +4,7 @@ import {
   extInt,
   extLong,
   isReadable,
+  isRetryTopic,
   isToolRead,
   MESSAGE_MODEL,
   PullSysFlag,
@@ -24,6 +25,8 @@ import {
   type Subscription,
   tagSubscription,
 } from '../groups/members/subscription.ts'
+import { hasRivals } from '../scan/contest.ts'
+import { ownSubscriptionsOf } from './own-subscriptions.ts'
 
 /** A decoded pull. */
 export function readPullRequest({ ext }: Pick<BrokerRequest, 'ext'>): PullRequest {
@@ -74,6 +77,7 @@ export function checkPull(
     | 'connections'
     | 'consumers'
     | 'lightQueues'
+    | 'offsets'
     | 'settings'
     | 'store'
     | 'subscriptionGroups'
@@ -102,15 +106,15 @@ export function checkPull(
   return { connectionId, pull, topic, group, subscription, caller }
 }
 
-/** The subscription for a resumed long poll: the consumer group may have changed it meanwhile. */
+/** The subscription of a resumed long poll: its consumer may have changed it meanwhile. */
 export function currentSubscription(
   { connectionId, pull, group, subscription }: CheckedPull,
-  context: Needs<'consumers' | 'settings'>,
+  context: Needs<'consumers' | 'offsets' | 'settings'>,
 ): Subscription {
   return isNamed(pull) ? subscription : subscriptionOf(connectionId, pull, group, context, true)
 }
 
-/** Whether the request carries its own subscription. Otherwise the consumer group's applies. */
+/** Whether the request carries its own subscription. Otherwise that of a heartbeat applies. */
 function isNamed(pull: PullRequest): boolean {
   return (pull.sysFlag & PullSysFlag.SUBSCRIPTION) !== 0
 }
@@ -119,7 +123,7 @@ function subscriptionOf(
   connectionId: number,
   pull: PullRequest,
   group: ConsumerGroupConfig,
-  context: Needs<'consumers' | 'settings'>,
+  context: Needs<'consumers' | 'offsets' | 'settings'>,
   usesRoster: boolean,
 ): Subscription {
   return isNamed(pull)
@@ -213,9 +217,10 @@ function registeredSubscription(
   connectionId: number,
   pull: PullRequest,
   config: ConsumerGroupConfig,
-  { consumers }: Needs<'consumers'>,
+  context: Needs<'consumers' | 'offsets'>,
   usesRoster: boolean,
 ): Subscription {
+  const { consumers } = context
   const registered =
     consumers.registered(pull.group) ?? (usesRoster ? consumers.inherited(pull.group) : undefined)
   const isCurrent = (registered?.subscriptions.get(pull.topic)?.subVersion ?? -1) >= pull.subVersion
@@ -234,19 +239,26 @@ function registeredSubscription(
       `the consumer group[${pull.group}] can not consume by broadcast way`,
     )
   }
-  const subscription = group.subscriptions.get(pull.topic)
-  if (subscription === undefined) {
+  const newest = group.subscriptions.get(pull.topic)
+  if (newest === undefined) {
     throw new RequestError(
       ResponseCode.SUBSCRIPTION_NOT_EXIST,
       "the consumer's subscription not exist",
     )
   }
-  if (subscription.subVersion < pull.subVersion) {
+  // Java's and Go's clients drop the messages of other tags, and commit past them.
+  const own = ownSubscriptionsOf(connectionId, pull, context)?.get(pull.topic)
+  const isDisputed = (one: Subscription): boolean => hasRivals(context, pull.group, one)
+  const mayBeOthers =
+    own === undefined &&
+    (isRetryTopic(pull.topic) ? group.subscriptions.values().some(isDisputed) : isDisputed(newest))
+  if (newest.subVersion < pull.subVersion || mayBeOthers) {
     throw new RequestError(
       ResponseCode.SUBSCRIPTION_NOT_LATEST,
       "the consumer's subscription not latest",
     )
   }
+  const subscription = own ?? newest
   const problem = subscription.filter?.problem
   if (problem !== undefined) {
     throw new RequestError(

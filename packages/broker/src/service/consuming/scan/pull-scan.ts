@@ -16,6 +16,7 @@ import type { QueueView } from '../../common/context/store-view.ts'
 import type { HistoryRun } from '../../common/history/history-run.ts'
 import type { Allowance } from '../../common/port/response-memory.ts'
 import type { Selector } from '../filters/selector.ts'
+import type { Claimant } from '../groups/members/waiting-queues.ts'
 
 /** Units scanned per pull, unless it requests more messages than that. */
 const MIN_SCANNED_UNITS = 800
@@ -57,6 +58,8 @@ export class PullScan {
   maxOffset = 0
   /** Queue offset of the corrupt unit at which the scan stopped, or -1. */
   corruptOffset = -1
+  /** Present: the message at `nextBeginOffset` is for a consumer with this other filter. */
+  claimant: Claimant | undefined
   /** After `HELD_BACK`: the size of the next message. */
   neededBytes = 0
   /** Rejected by their tag codes, for which no checksum vouches. See `verifySkipped`. */
@@ -98,6 +101,7 @@ export class PullScan {
     this.unitCount = 0
     this.totalBytes = 0
     this.corruptOffset = -1
+    this.claimant = undefined
     if (this.unverified.length > 0) this.unverified.length = 0
     this.minOffset = queue?.minOffset ?? 0
     this.maxOffset = queue?.maxOffset ?? 0

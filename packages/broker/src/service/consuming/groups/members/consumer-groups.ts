@@ -6,7 +6,8 @@
 
 import { assert, type Clock, LIMITS } from '@ringledger/base'
 import type { Member } from '../../../common/port/connections.ts'
-import { filterKey, type Subscription } from './subscription.ts'
+import { LiveFilters } from './live-filters.ts'
+import { filterKey, isSameFilter, type Subscription, subscriptionBytes } from './subscription.ts'
 import { SubscriptionHistory } from './subscription-history.ts'
 
 export interface Consumer extends Member {
@@ -19,6 +20,10 @@ export interface Consumer extends Member {
   askedMs?: number
   /** From its last heartbeat with subscriptions, unless the memory for them is used up. */
   declaration?: Declaration | undefined
+  /** The highest version of a subscription in that heartbeat. */
+  declaredVersion?: number
+  /** By topic. A gRPC client pops with a changed filter minutes before it declares it. */
+  popped?: Map<string, Subscription>
   /** Until its next heartbeat with subscriptions. */
   report?: SubscriptionReport | undefined
   /** The pulls that wait for its report. */
@@ -89,8 +94,6 @@ export const DEFAULT_CONSUMER_GROUP_LIMITS: ConsumerGroupLimits = {
 }
 
 const MAX_BYTES = LIMITS.subscriptionBytes.capacity
-/** A subscription, besides its texts. */
-const ENTRY_BYTES = 400
 const MAX_WAITING_PULLS = 100_000
 
 /** `changed`: the consumers must rebalance. `full`: a limit is reached. */
@@ -105,6 +108,7 @@ export interface MemberListener {
 
 export class ConsumerGroups {
   readonly history: SubscriptionHistory = new SubscriptionHistory()
+  readonly filters: LiveFilters
   listener: MemberListener | undefined
   readonly #clock: Clock
   readonly #limits: ConsumerGroupLimits
@@ -119,6 +123,7 @@ export class ConsumerGroups {
   constructor(clock: Clock, limits: ConsumerGroupLimits = DEFAULT_CONSUMER_GROUP_LIMITS) {
     this.#clock = clock
     this.#limits = limits
+    this.filters = new LiveFilters(clock)
   }
 
   get(name: string): ConsumerGroup | undefined {
@@ -159,10 +164,32 @@ export class ConsumerGroups {
     if (subscriptions === undefined) return isNew ? 'changed' : 'unchanged'
     for (const subscription of subscriptions) this.history.note(name, subscription, lastUpdateMs)
     this.#setReport(consumer, undefined)
-    this.#declare(consumer, group, subscriptions)
+    consumer.declaredVersion = highestVersionIn(subscriptions)
+    this.#declare(consumer, asPopped(consumer, subscriptions), group.messageModel === BROADCASTING)
     const update = updateSubscriptions(group, subscriptions, connectionId)
     if (update !== 'none') listener?.onChange(name)
     return update === 'topics' || isNew ? 'changed' : 'unchanged'
+  }
+
+  /** False if no heartbeat on the pop's connection holds its client's filter for the topic. */
+  notePop(connectionId: number, name: string, clientId: string, popped: Subscription): boolean {
+    const consumers = this.#consumers.get(connectionId)
+    const consumer = consumers?.get(keyOf(name, clientId)) ?? consumers?.get(keyOf(name, ''))
+    const declared = consumer?.declaration?.subscriptions.get(popped.topic)
+    if (clientId !== '') this.#followPop(name, clientId, popped)
+    return declared !== undefined && !declared.lacksExpression
+  }
+
+  /** A gRPC client may have declared its former filter on any of its connections. */
+  #followPop(name: string, grpcId: string, popped: Subscription): void {
+    for (const declaration of [...(this.get(name)?.declarations.values() ?? [])]) {
+      const declared = declaration.subscriptions.get(popped.topic)
+      if (!declared || declared.lacksExpression || isSameFilter(declared, popped)) continue
+      for (const consumer of [...declaration.consumers].filter((one) => one.grpcId === grpcId)) {
+        consumer.popped = (consumer.popped ?? new Map()).set(popped.topic, popped)
+        this.#declare(consumer, asPopped(consumer, [...declaration.subscriptions.values()]), false)
+      }
+    }
   }
 
   /** Removes one consumer. True if its connection has left the consumer group. */
@@ -202,6 +229,7 @@ export class ConsumerGroups {
   /** The consumer group was deleted. Its history begins again with the connected consumers. */
   forgetGroup(name: string): void {
     this.history.forgetGroup(name)
+    this.filters.forgetGroup(name)
     for (const subscription of this.get(name)?.subscriptions.values() ?? []) {
       this.history.note(name, subscription, this.#clock.monotonicMs())
     }
@@ -241,7 +269,7 @@ export class ConsumerGroups {
       consumer.waiting = undefined
       this.#waitingCount -= waiting.length
       if (this.#consumers.get(connectionId)?.get(keyOf(name, '')) !== consumer) return
-      if (report !== undefined) this.#setReport(consumer, report)
+      if (report !== undefined) this.#takeReport(consumer, report)
       if (consumer.joinedMs === undefined && !consumer.report) this.unregister(connectionId, name)
     }
     const isSent = ask((report) => {
@@ -276,6 +304,7 @@ export class ConsumerGroups {
       }
     }
     assert(sizeBytes === this.#sizeBytes, 'the memory of subscriptions is counted')
+    this.filters.checkInvariants()
   }
 
   /** Undefined: there are too many consumers. */
@@ -301,8 +330,8 @@ export class ConsumerGroups {
   #release(consumer: Consumer): boolean {
     const { connectionId, group: name, grpcId } = consumer
     this.#consumerCount -= 1
-    this.#setReport(consumer, undefined)
-    this.#undeclare(consumer)
+    this.#setReport(consumer, undefined, true)
+    this.#undeclare(consumer, true)
     const group = this.get(name)
     if (group?.members.get(connectionId) !== consumer) return false
     const { members } = group
@@ -316,10 +345,22 @@ export class ConsumerGroups {
     return heir === undefined
   }
 
-  #declare(consumer: Consumer, group: ConsumerGroup, listed: readonly Subscription[]): void {
-    const isBroadcasting = group.messageModel === BROADCASTING
+  /** Otherwise the consumer would wait for its own former filter, until its next heartbeat. */
+  #takeReport(consumer: Consumer, report: SubscriptionReport): void {
+    const { declaration, declaredVersion = 0 } = consumer
+    const listed = [...report.subscriptions.values()]
+    this.#setReport(consumer, report)
+    if (declaration === undefined || highestVersionIn(listed) <= declaredVersion) return
+    this.#declare(consumer, listed, declaration.isBroadcasting)
+  }
+
+  /** For a consumer that has joined its consumer group. */
+  #declare(consumer: Consumer, listed: readonly Subscription[], isBroadcasting: boolean): void {
+    const group = this.get(consumer.group) as ConsumerGroup
     const dividesQueues = consumer.grpcId === ''
-    const filters = listed.map((one) => `${one.topic} ${filterKey(one)}`).sort()
+    const filters = listed
+      .map((one) => `${one.topic} ${one.lacksExpression ?? filterKey(one)}`)
+      .sort()
     const key = JSON.stringify([isBroadcasting, dividesQueues, filters])
     if (consumer.declaration?.key === key) return
     this.#undeclare(consumer)
@@ -330,25 +371,30 @@ export class ConsumerGroups {
       declaration = { key, subscriptions, isBroadcasting, dividesQueues, consumers: new Set() }
       group.declarations.set(key, declaration)
       this.#sizeBytes += bytesOf(declaration)
+      for (const one of clusteringIn(declaration)) this.filters.hold(group.name, one)
     }
     declaration.consumers.add(consumer)
     consumer.declaration = declaration
   }
 
-  #undeclare(consumer: Consumer): void {
+  #undeclare(consumer: Consumer, hasLeft = false): void {
     const { declaration, group } = consumer
     consumer.declaration = undefined
     if (!declaration?.consumers.delete(consumer) || declaration.consumers.size > 0) return
     this.get(group)?.declarations.delete(declaration.key)
     this.#sizeBytes -= bytesOf(declaration)
+    for (const one of clusteringIn(declaration)) this.filters.release(group, one, hasLeft)
     for (const subscription of declaration.subscriptions.values()) {
       this.history.noteUsedUntil(group, subscription, this.#clock.monotonicMs())
     }
   }
 
-  #setReport(consumer: Consumer, report: SubscriptionReport | undefined): void {
+  #setReport(consumer: Consumer, report: SubscriptionReport | undefined, hasLeft = false): void {
     this.#sizeBytes -= bytesOf(consumer.report)
+    for (const one of clusteringIn(consumer.report))
+      this.filters.release(consumer.group, one, hasLeft)
     consumer.report = this.#sizeBytes < MAX_BYTES ? report : undefined
+    for (const one of clusteringIn(consumer.report)) this.filters.hold(consumer.group, one)
     this.#sizeBytes += bytesOf(consumer.report)
     if (report?.messageModel === undefined || this.#groups.has(consumer.group)) return
     this.history.noteModel(consumer.group, report.messageModel === BROADCASTING)
@@ -359,13 +405,32 @@ function keyOf(group: string, grpcId: string): string {
   return `${group} ${grpcId}`
 }
 
-/** The parsed form of an expression is a few times larger than its text. */
+function highestVersionIn(subscriptions: readonly Subscription[]): number {
+  return subscriptions.reduce((highest, { subVersion }) => Math.max(highest, subVersion), 0)
+}
+
+/** The subscriptions whose consumers share their offsets with others. */
+function clusteringIn(held: Declaration | SubscriptionReport | undefined): Iterable<Subscription> {
+  if (held === undefined) return []
+  const shares = 'key' in held ? !held.isBroadcasting : held.messageModel === 'CLUSTERING'
+  return shares ? held.subscriptions.values() : []
+}
+
+/** Replaces the filters that the consumer's pops have outdated, and forgets those of other topics. */
+function asPopped(consumer: Consumer, listed: readonly Subscription[]): readonly Subscription[] {
+  const { popped } = consumer
+  if (popped === undefined) return listed
+  const current = listed.map((one) => popped.get(one.topic) ?? one)
+  consumer.popped = new Map(
+    current.flatMap((one) => (popped.has(one.topic) ? [[one.topic, one]] : [])),
+  )
+  return current
+}
+
 function bytesOf(held: Declaration | SubscriptionReport | undefined): number {
   if (held === undefined) return 0
   let sizeBytes = 2 * ('key' in held ? held.key : (held.messageModel ?? '')).length
-  for (const { topic, subString, expressionType } of held.subscriptions.values()) {
-    sizeBytes += ENTRY_BYTES + topic.length + expressionType.length + 8 * subString.length
-  }
+  for (const one of held.subscriptions.values()) sizeBytes += subscriptionBytes(one)
   return sizeBytes
 }
 

@@ -14,12 +14,15 @@ import {
   type Declaration,
   type SubscriptionReport,
 } from './consumer-groups.ts'
+import type { LiveFilters } from './live-filters.ts'
 import { type PopClient, PopConsumers, type PopMember } from './pop-consumers.ts'
+import { PoppedFilters } from './popped-filters.ts'
 import { FORGOTTEN_MS, type Presence, type PresencePolicy } from './presence.ts'
 import { type ReadModes, RecentReaders } from './recent-readers.ts'
 import { Roster } from './roster.ts'
 import type { Subscription } from './subscription.ts'
 import type { SubscriptionHistory } from './subscription-history.ts'
+import { WaitingQueues } from './waiting-queues.ts'
 
 type Registration = Pick<ConsumerGroups, 'register' | 'unregister' | 'reportOf' | 'requestReport'>
 interface Dependencies extends Needs<'calls' | 'clock' | 'connections' | 'role' | 'store'> {
@@ -41,7 +44,10 @@ export class Consumers {
   readonly readModes: ReadModes
   readonly history: SubscriptionHistory
   readonly roster: Roster
+  readonly filters: LiveFilters
+  readonly waits: WaitingQueues = new WaitingQueues()
   readonly #tables: ConsumerTables
+  readonly #popped: PoppedFilters
 
   constructor(context: Dependencies) {
     const heartbeats = new ConsumerGroups(context.clock)
@@ -50,6 +56,8 @@ export class Consumers {
     heartbeats.listener = roster
     this.roster = roster
     this.#tables = { ...context, heartbeats, readers, roster, pops: new PopConsumers() }
+    this.filters = heartbeats.filters
+    this.#popped = new PoppedFilters(heartbeats.filters)
     this.registration = heartbeats
     this.readModes = readers
     this.history = heartbeats.history
@@ -107,20 +115,36 @@ export class Consumers {
     this.#tables.pops.note(client, group, subscription, nowMs)
   }
 
-  /** For a gRPC client, whose connection may stay open. */
+  /** The client wants the messages of this filter, until it pops with another or leaves. */
+  notePopFilter(client: PopClient, group: string, subscription: Subscription, nowMs: number): void {
+    const { connectionId, clientId } = client
+    if (this.#tables.heartbeats.notePop(connectionId, group, clientId, subscription)) {
+      this.#popped.dropTopic(client, group, subscription.topic)
+    } else this.#popped.note(client, group, subscription, nowMs)
+  }
+
+  noteRenewal(connectionId: number, group: string, clientId: string): void {
+    this.#popped.touch({ connectionId, clientId }, group, this.#tables.clock.monotonicMs())
+  }
+
+  /** For a client whose connection may stay open. */
   dropPopClient(connectionId: number, group: string, clientId: string): void {
+    this.#popped.drop({ connectionId, clientId }, group)
     this.#tables.pops.drop(connectionId, group, clientId)
   }
 
   /** Forgets silent consumers, and returns the connections to close. */
   expire(nowMs: number, heartbeatTimeoutMs: number): number[] {
     this.#tables.pops.expire(nowMs - FORGOTTEN_MS)
+    this.#popped.expire(nowMs - FORGOTTEN_MS)
+    this.waits.expire(nowMs)
     return this.#tables.heartbeats.expire(nowMs - heartbeatTimeoutMs)
   }
 
   /** Returns the consumer groups that must rebalance. */
   dropConnection(connectionId: number): string[] {
     this.#tables.pops.dropConnection(connectionId)
+    this.#popped.dropConnection(connectionId)
     const groups = this.#tables.heartbeats.dropConnection(connectionId)
     this.roster.onClosed(connectionId)
     return groups

@@ -240,6 +240,7 @@ export const handleUnregisterClient: Handler<
   const { producerGroup, consumerGroup } = ext
   if (consumerGroup !== undefined) {
     context.locks.releaseAll(consumerGroup, clientId, ticket.connectionId)
+    context.consumers.dropPopClient(ticket.connectionId, consumerGroup, clientId)
     const { readModes, registration, roster } = context.consumers
     readModes.noteLeft(consumerGroup, ticket.connectionId)
     const hasLeft = registration.unregister(ticket.connectionId, consumerGroup)

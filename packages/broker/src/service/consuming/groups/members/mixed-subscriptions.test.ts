@@ -52,7 +52,7 @@ for (const [name, first, second, expected] of [
     'tags of broadcasting consumers',
     [{ T: 'a' }, 'BROADCASTING'],
     [{ T: 'b' }, 'BROADCASTING'],
-    ['T: TAG a: c2', 'T: TAG b: c3'],
+    [],
   ],
   ['orders of tags', [{ T: 'a || b' }], [{ T: 'b||a' }], []],
   ['spellings of a filter', [{ T: 'x=1 and y=2' }], [{ T: 'x = 1 AND y = 2' }], []],

@@ -12,12 +12,16 @@ export interface Subscription {
   readonly classFilterMode: boolean
   /** Only for expression types other than tags. */
   readonly filter?: MessageFilter
+  /** A gRPC client has named only the topic, so its pops tell its filter. */
+  readonly lacksExpression?: true
 }
 
 export const EXPRESSION_TAG = 'TAG'
 const SUBSCRIBE_ALL = '*'
 /** An expression with more tags is rejected. */
 const MAX_TAGS = 1_000
+/** A subscription, besides its texts. */
+const ENTRY_BYTES = 400
 const SQL_TOKEN = /'[^']*'|[\w.]+|\S/g
 const SQL_KEYWORD = /^(and|or|not|in|is|null|between|true|false)$/i
 
@@ -66,6 +70,20 @@ export function filterSubscription(
 
 export function isTagExpression(expressionType: string | undefined): boolean {
   return expressionType === undefined || expressionType === '' || expressionType === EXPRESSION_TAG
+}
+
+export function takesAll({ selector }: Subscription): boolean {
+  return !selector.hasTags && !selector.readsMessages
+}
+
+export function isSameFilter(left: Subscription, right: Subscription): boolean {
+  const isSame = left.subString === right.subString && left.expressionType === right.expressionType
+  return isSame || filterKey(left) === filterKey(right)
+}
+
+/** The parsed form of an expression is a few times larger than its text. */
+export function subscriptionBytes({ topic, subString, expressionType }: Subscription): number {
+  return ENTRY_BYTES + topic.length + expressionType.length + 8 * subString.length
 }
 
 /** Equal for expressions that differ only in spacing, the order of tags or the case of keywords. */

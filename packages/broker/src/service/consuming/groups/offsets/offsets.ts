@@ -30,6 +30,7 @@ import type { QueueView } from '../../../common/context/store-view.ts'
 import { isLiteQueue } from '../../../common/topics/lite-names.ts'
 import { AnnouncedResets } from './announced-resets.ts'
 import { CreationOffsets } from './creation-offsets.ts'
+import { FilterMarks } from './filter-marks.ts'
 import { MissedMessages } from './missed-messages.ts'
 import { StaleOffsets, type StaleOffsetsEnvironment } from './stale-offsets.ts'
 
@@ -88,6 +89,7 @@ export class ConsumerOffsets implements BrokerService {
   readonly stale: StaleOffsets
   readonly missed: MissedMessages
   readonly creations: CreationOffsets
+  readonly filterMarks: FilterMarks
   readonly announced: AnnouncedResets = new AnnouncedResets()
   readonly #state: StoredOffsets
   readonly #changes: StateChanges
@@ -116,6 +118,7 @@ export class ConsumerOffsets implements BrokerService {
     this.stale = new StaleOffsets(environment, this)
     this.missed = new MissedMessages(environment.store, this)
     this.creations = new CreationOffsets(environment)
+    this.filterMarks = new FilterMarks(environment, this)
     this.#state = state
     this.#changes = changes
     this.#role = environment.role
@@ -239,10 +242,13 @@ export class ConsumerOffsets implements BrokerService {
     return position.offset >= 0
   }
 
-  /** Moves an attached position forward. The log follows at once only over expired messages. */
-  advance(position: PopPosition, offset: number): void {
+  /**
+   * Moves an attached position forward. The log follows at once only over expired messages: those
+   * below `storedFrom`, which was the queue's first offset when it was read.
+   */
+  advance(position: PopPosition, offset: number, storedFrom: number): void {
     const { topic, group, queueId, offset: before } = position
-    const gapEnd = Math.min(offset, this.missed.firstStored(topic, queueId))
+    const gapEnd = Math.min(offset, storedFrom)
     if (before < gapEnd && !this.#resetting.has(topic, group, queueId)) {
       const rows = this.missed.rowsForMove(topic, group, queueId, before, gapEnd, 0)
       this.#putAfter(rows, topic, group, queueId, gapEnd)

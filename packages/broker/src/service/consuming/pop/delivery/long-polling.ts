@@ -8,7 +8,7 @@ import { assert } from '@ringledger/base'
 import type { StateRecord } from '@ringledger/store/state'
 import type { BrokerService } from '../../../common/context/broker-service.ts'
 import type { QueueView } from '../../../common/context/store-view.ts'
-import type { Subscription } from '../../groups/members/subscription.ts'
+import { isSameFilter, type Subscription } from '../../groups/members/subscription.ts'
 import { type LongPoll, LongPollKind, type LongPolls } from '../../scan/long-polls.ts'
 import { type Cursor, Cursors, type CursorsContext, markOf } from './cursors.ts'
 
@@ -91,6 +91,16 @@ export class PopLongPolls extends LongPollKind<PopCursor, Awaited> implements Br
       }
       this.wake(poll)
     }
+  }
+
+  /** Wakes one pop with this filter that can read the queue (-1: any). False if there is none. */
+  wakeWithFilter(topic: string, group: string, queueId: number, filter: Subscription): boolean {
+    const poll = this.cursors.find(topic, group)?.polls.find(({ awaited: pop }) => {
+      const canRead = pop.queueId < 0 || queueId < 0 || pop.queueId === queueId
+      return canRead && !pop.isNotice && isSameFilter(pop.subscription, filter)
+    })
+    if (poll !== undefined) this.wake(poll)
+    return poll !== undefined
   }
 
   wakeGroup(topic: string, group: string): void {

@@ -24,6 +24,7 @@ import { appendFailure } from '../../../common/messages/put-message.ts'
 import type { Allowance } from '../../../common/port/response-memory.ts'
 import type { Receiver } from '../../../common/quotas/quotas.ts'
 import type { ConsumingContext } from '../../context.ts'
+import { RECHECK_MS } from '../../groups/members/waiting-queues.ts'
 import { afterFetch } from '../../scan/after-fetch.ts'
 import type { Checkpoint, OrderState } from '../model/checkpoint.ts'
 import type { PopRequest } from '../model/pop-request.ts'
@@ -259,7 +260,8 @@ export class PopDelivery<P extends Pop = Pop> {
     deadlineMs: number,
   ): boolean {
     const { delayMs, isAtLimit } = found
-    const untilMs = delayMs > 0 ? Math.min(nowMs + delayMs, deadlineMs) : deadlineMs
+    const waitMs = delayMs || (found.awaitsOthers ? RECHECK_MS : Number.POSITIVE_INFINITY)
+    const untilMs = Math.min(nowMs + waitMs, deadlineMs)
     const polls = isAtLimit ? this.#prefetch : this.#source
     return polls.suspend(pop, ticket, untilMs, () => this.#resume(pop, ticket, delayMs === 0))
   }

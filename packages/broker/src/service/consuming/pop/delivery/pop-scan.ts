@@ -23,9 +23,11 @@ import { type Allowance, allowanceAfter } from '../../../common/port/response-me
 import { isLiteQueue } from '../../../common/topics/lite-names.ts'
 import type { Needs } from '../../context.ts'
 import { EVERYTHING, type Subscription } from '../../groups/members/subscription.ts'
+import { type Claimant, RECHECK_MS } from '../../groups/members/waiting-queues.ts'
 import { beginsAtFirst, derivedStartOf } from '../../groups/offsets/initial-offsets.ts'
 import { readsByPriority } from '../../pull/priority-order.ts'
-import { findMessages, HELD_BACK } from '../../scan/find-messages.ts'
+import { type Contest, contestOf, findOwnMessages, forRetries } from '../../scan/contest.ts'
+import { HELD_BACK } from '../../scan/find-messages.ts'
 import { copyFound, isCopiedAtOnce } from '../../scan/found-messages.ts'
 import { type PullLimits, PullScan } from '../../scan/pull-scan.ts'
 import { MAX_MESSAGES_PER_POP } from '../model/checkpoint.ts'
@@ -68,6 +70,8 @@ export interface PopScanResult {
   readonly delayMs: number
   /** It is a quota that does so, and for all messages. */
   readonly isOverQuota?: boolean
+  /** A queue's next message is for a consumer with another filter. */
+  readonly awaitsOthers?: boolean
   /** There was no scan, because the push consumer holds as many messages as it may. */
   readonly isAtLimit?: boolean
   /** There was no scan, because these timed-out messages of an SQS queue come first. */
@@ -97,7 +101,9 @@ export interface ScanPositions extends Pick<PopPositions, 'applyReset' | 'next' 
 
 type PopScanContext = Needs<
   | 'clock'
+  | 'consumers'
   | 'log'
+  | 'popLongPolls'
   | 'port'
   | 'random'
   | 'settings'
@@ -132,6 +138,8 @@ export class PopScan {
   #byPriority = false
   #cursor: Cursor | undefined
   #mustCopy = true
+  #contest: Contest | undefined
+  #awaitsOthers = false
 
   constructor(context: PopScanContext, positions: ScanPositions, isolation?: Isolation) {
     this.#isolation = isolation
@@ -179,6 +187,7 @@ export class PopScan {
     const byPriority = !pop.isOrdered && readsByPriority(pop, this.#context)
     this.#begin(mayWait, byPriority, allowance, cursor)
     if (this.#isolation?.isPaused(pop)) return this.#finish()
+    this.#contest = contestOf(this.#context, pop.group, pop.subscription)
     const retryFirst = byPriority
       ? settings.popFromRetryProbabilityForPriority
       : settings.popFromRetryProbability
@@ -205,7 +214,7 @@ export class PopScan {
     if (queues === found.queues) return found
     this.releaseOthers(found.queues, queues)
     const restCount = found.restCount + this.#messageCount - messageCountOf(queues)
-    return { queues, restCount, hasUnread: false, delayMs: 0 }
+    return { queues, restCount, hasUnread: false, delayMs: 0, awaitsOthers: this.#awaitsOthers }
   }
 
   /** The consumer group's next messages in one queue, without a filter. Runs as an attempt. */
@@ -235,6 +244,8 @@ export class PopScan {
 
   #begin(mayWait: boolean, byPriority: boolean, allowance?: Allowance, cursor?: Cursor): void {
     this.#cursor = cursor
+    this.#contest = undefined
+    this.#awaitsOthers = false
     this.#mustCopy = cursor?.copiesUntilMs !== 0
     this.#allowance = allowance
     this.#neededBytes = 0
@@ -258,6 +269,7 @@ export class PopScan {
       hasUnread: this.#hasUnread,
       delayMs: this.#delayMs,
       neededBytes: this.#neededBytes,
+      awaitsOthers: this.#awaitsOthers,
     }
   }
 
@@ -357,9 +369,17 @@ export class PopScan {
     this.#heads ??= new HeadReader(this.#context, windows, this.#buffers)
     const share = this.#heads.shareOf(pop, window)
     this.#lookAhead(pop, queue, window, Math.min(share, limits.maxMessages))
-    const { found, ...obstacles } = this.#heads.read(pop, queue, window, limits, share)
+    const { found, ...obstacles } = this.#heads.read(
+      pop,
+      queue,
+      window,
+      limits,
+      share,
+      this.#contest,
+    )
     windows.afterScan(window)
-    const { neededBytes, unfetchedOffset } = obstacles
+    const { neededBytes, unfetchedOffset, claimed } = obstacles
+    if (claimed !== undefined) this.#leaveTo(claimed.claimant, pop, queue, claimed.offset)
     if (found !== undefined) this.#keep(found)
     if (neededBytes > 0) this.#holdBack(neededBytes)
     if (unfetchedOffset !== undefined) this.#unfetched.push({ queue, offset: unfetchedOffset })
@@ -399,6 +419,25 @@ export class PopScan {
   #holdBack(neededBytes: number): void {
     this.#isCut = true
     this.#neededBytes = neededBytes
+  }
+
+  /** A new message wakes only one pop, which may be this one, so the claimant's must follow. */
+  #leaveTo(
+    claimant: Claimant,
+    { group, topic }: PopRequest,
+    queue: QueueView,
+    offset: number,
+  ): void {
+    const { clock, consumers, popLongPolls } = this.#context
+    const nowMs = clock.monotonicMs()
+    const wait = consumers.waits.note(group, queue, offset, claimant, nowMs)
+    this.#awaitsOthers = true
+    // Two pops that a limit keeps from their own messages must not wake each other in a loop.
+    if (claimant.key === '' || nowMs - wait.wokenMs < RECHECK_MS) return
+    const queueId = queue.topic === topic.topicName ? queue.queueId : -1
+    if (popLongPolls.wakeWithFilter(topic.topicName, group, queueId, claimant.subscription)) {
+      wait.wokenMs = nowMs
+    }
   }
 
   #skip(group: string, queue: QueueView, nextOffset: number, window?: KeyWindow): void {
@@ -465,16 +504,20 @@ export class PopScan {
     const scan = this.#scan
     const { topic, queueId } = queue
     // Retries and the entries of a window have passed the filter before.
-    const hasPassed = topic !== pop.topic.topicName || from < (window?.cursor ?? 0)
-    const subscription = hasPassed ? EVERYTHING : pop.subscription
+    const isRetry = topic !== pop.topic.topicName
+    const isEntered = from < (window?.cursor ?? 0)
+    const subscription = isRetry || isEntered ? EVERYTHING : pop.subscription
+    let contest = isEntered ? undefined : this.#contest
+    if (contest !== undefined && isRetry) contest = forRetries(contest)
     const leavesCopy = !this.#mustCopy && !subscription.selector.hasTags
     let queueOffset = from
     for (let start = 0; start < MAX_STARTS; start++) {
       const pull = { group: pop.group, topic, queueId, queueOffset }
-      const delayMs = findMessages(
+      const delayMs = findOwnMessages(
         scan,
         queue,
         { pull, subscription, leavesCopy },
+        contest,
         limits,
         this.#context,
         this.#isWaiting && !window?.ready.size,
@@ -499,6 +542,7 @@ export class PopScan {
       return this.#readFound(pop, queue, from, subscription, window)
     }
     if (scan.nextBeginOffset !== from) this.#skip(pop.group, queue, scan.nextBeginOffset, window)
+    if (scan.claimant !== undefined) this.#leaveTo(scan.claimant, pop, queue, scan.nextBeginOffset)
     return scan.nextBeginOffset
   }
 

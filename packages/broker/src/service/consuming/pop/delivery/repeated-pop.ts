@@ -56,6 +56,15 @@ export class RepeatedPop {
       wanted,
       context,
     )
+    // Each reader of a broadcasting consumer group has offsets of its own.
+    if (wanted.reader === undefined) {
+      context.consumers.notePopFilter(
+        wanted.client,
+        group,
+        subscription,
+        context.clock.monotonicMs(),
+      )
+    }
     return {
       group,
       topic,

@@ -7,7 +7,9 @@ import type { QueueView } from '../../../common/context/store-view.ts'
 import { copyKnown, isCold, isPending } from '../../../common/messages/queue-reader.ts'
 import type { ReadBuffers } from '../../../common/messages/read-buffers.ts'
 import type { Needs } from '../../context.ts'
+import type { Claimant } from '../../groups/members/waiting-queues.ts'
 import { noteAdmitted } from '../../scan/after-fetch.ts'
+import type { Contest } from '../../scan/contest.ts'
 import { findKnown } from '../../scan/find-messages.ts'
 import { isCopiedAtOnce } from '../../scan/found-messages.ts'
 import { type PullLimits, PullScan } from '../../scan/pull-scan.ts'
@@ -34,6 +36,8 @@ export interface HeadObstacles {
   unfetchedOffset: number | undefined
   /** Keys were postponed or have lost their first message, so others may follow at once. */
   hasSkipped: boolean
+  /** The first message that is for a consumer with another filter. */
+  claimed?: { readonly offset: number; readonly claimant: Claimant }
 }
 
 export interface ReadHeads extends HeadObstacles {
@@ -71,6 +75,7 @@ export class HeadReader {
     window: KeyWindow,
     limits: PullLimits,
     share: number,
+    contest: Contest | undefined,
   ): ReadHeads {
     const result: ReadHeads = {
       found: undefined,
@@ -94,8 +99,8 @@ export class HeadReader {
     if (heads.length === 0) return result
     heads.sort((a, b) => a.offset - b.offset)
     const wasReady = window.ready.has(heads[0] as WindowEntry)
-    result.found = this.#copy(pop, queue, heads, sizeBytes)
-    result.hasSkipped ||= wasReady && result.found === undefined
+    result.found = this.#copy(pop, queue, heads, sizeBytes, contest, result)
+    result.hasSkipped ||= wasReady && result.found === undefined && result.claimed === undefined
     return result
   }
 
@@ -142,6 +147,8 @@ export class HeadReader {
     queue: QueueView,
     heads: readonly WindowEntry[],
     capacityBytes: number,
+    contest: Contest | undefined,
+    obstacles: HeadObstacles,
   ): ScannedQueue | undefined {
     const { coldReads, reader } = this.#context.store
     const { topic, queueId } = queue
@@ -162,6 +169,11 @@ export class HeadReader {
       for (const [at, head] of heads.entries()) {
         const isInPlace = isCopied && at === offsets.length
         if (!isInPlace && !this.#copyOne(queue, head, buffer, sizeBytes)) continue
+        const claimant = contest?.claimantOf(buffer, sizeBytes)
+        if (claimant !== undefined) {
+          obstacles.claimed ??= { offset: head.offset, claimant }
+          continue
+        }
         // The subscription may have changed since the look-ahead.
         if (
           topic === pop.topic.topicName &&

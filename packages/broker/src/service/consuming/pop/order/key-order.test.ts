@@ -184,6 +184,8 @@ test('filtered messages take no entry, and a new filter applies to those that wa
   failOver(broker)
   assert.equal(broker.agent.context.openWork().pop.keyOrderMessages, 3)
   ack(broker, first)
+  // Until then, the consumer with the former filter may return.
+  broker.advance(60_000)
   assert.equal(bodiesOf(popKeys(broker, { exp: 'C', pollTime: '1000' })), 'a2')
 })
 

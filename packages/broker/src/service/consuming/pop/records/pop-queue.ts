@@ -55,6 +55,8 @@ export class PopQueue implements PopPosition {
   #otherChains: Map<number, Checkpoint> | undefined
   #reservations: Reservations = []
   #reservedTo = 0
+  /** The queue's first offset at the last read. */
+  #storedFrom = 0
   #hasStoredStart = false
 
   constructor(owner: PopQueueOwner, { topic, group, queueId }: PoppedQueue) {
@@ -137,6 +139,7 @@ export class PopQueue implements PopPosition {
 
   /** Skips the messages before `nextOffset`. */
   skipTo(nextOffset: number): void {
+    this.#noteRead()
     if (this.#reservations.length > 0) this.#reservedTo = Math.max(this.#reservedTo, nextOffset)
     else this.#moveTo(nextOffset)
   }
@@ -144,6 +147,7 @@ export class PopQueue implements PopPosition {
   /** Reserves a range until `endRange`. */
   reserve({ fromOffset, nextOffset }: PoppedRange): Reservations {
     this.wasUsed = true
+    this.#noteRead()
     this.#reservedTo = nextOffset
     this.#reservations.push(fromOffset)
     return this.#reservations
@@ -182,6 +186,7 @@ export class PopQueue implements PopPosition {
 
   /** Passes messages that an earlier leader delivered. They never count as missed. */
   restore({ fromOffset, nextOffset }: PoppedRange): void {
+    this.#noteRead()
     if (fromOffset > this.position) this.#moveTo(fromOffset)
     if (!this.#attach() || nextOffset <= this.offset) return
     this.offset = nextOffset
@@ -223,6 +228,11 @@ export class PopQueue implements PopPosition {
     return Math.min(this.offset, Math.max(first, queues.keptMinOffset(this.topic, this.queueId)))
   }
 
+  /** A message that retention deletes before its checkpoint has committed was still popped. */
+  #noteRead(): void {
+    this.#storedFrom = this.#owner.context.offsets.missed.firstStored(this.topic, this.queueId)
+  }
+
   #attach(): boolean {
     return (
       this.offset >= 0 || (!this.#owner.scope.isOver && this.#owner.context.offsets.attach(this))
@@ -236,7 +246,7 @@ export class PopQueue implements PopPosition {
       offsets.update(this.topic, this.group, this.queueId, offset, clock.monotonicMs())
       return
     }
-    offsets.advance(this, offset)
+    offsets.advance(this, offset, this.#storedFrom)
     if (this.popsOnlyCount > 0) this.#owner.saveLater(this)
     else this.save(clock.monotonicMs())
   }

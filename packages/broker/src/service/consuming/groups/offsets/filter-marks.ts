@@ -1,0 +1,132 @@
+/**
+ * Tells a replica whether consumers that it does not know may have another filter. The leader keeps
+ * a *mark* beside a consumer group's offsets in a topic: a hash of its one filter, or that it has
+ * several. Invariant: until a new leader has had time to hear from all consumers, it stores no mark
+ * that omits the filters of the last one.
+ */
+import { crc32 } from 'node:zlib'
+import { type Count, offsetsDeletedBy, type StateRecord } from '@ringledger/store/state'
+import type { BrokerService } from '../../../common/context/broker-service.ts'
+import type { Needs } from '../../../common/context/context.ts'
+import type { Consumers } from '../members/consumers.ts'
+import type { TopicFilters } from '../members/live-filters.ts'
+import { POLLING_MS } from '../members/presence.ts'
+import { filterKey, type Subscription, takesAll } from '../members/subscription.ts'
+
+/** They are stored, so none may change. Without a row, the mark is `NO_FILTER`. */
+const Mark = { NO_FILTER: 0, SEVERAL: 1, FIRST_HASH: 2 } as const
+const MARKS_PER_DUTY = 500
+const RETRY_MS = 1_000
+
+interface Environment extends Needs<'clock' | 'role'> {
+  readonly consumers: Consumers
+}
+
+interface StoredOffsets {
+  hasAny(topic: string, group: string): boolean
+  count(topic: string, group: string, kind: 'filterMark', queueId: number): number
+  updateCounts(topic: string, group: string, rows: readonly Count[], nowMs: number): void
+}
+
+type Pair = Pick<TopicFilters, 'topic' | 'group'>
+
+export class FilterMarks implements BrokerService {
+  readonly runsOn = 'every node'
+  readonly #context: Environment
+  readonly #offsets: StoredOffsets
+  /** While this leader is new: the marks of its predecessor that it has replaced. */
+  #replaced: Map<string, Pair & { readonly mark: number }> | undefined
+  #newUntilMs = 0
+  /** A row without offsets would make a consumer group a reader of the topic. */
+  readonly #withoutOffsets = new Set<TopicFilters>()
+  #retryAtMs = 0
+
+  constructor(context: Environment, offsets: StoredOffsets) {
+    this.#context = context
+    this.#offsets = offsets
+  }
+
+  /** Consumers commit their offsets to the leader, so a follower never knows that it knows all. */
+  mayMissFilters(group: string, own: Subscription): boolean {
+    if (this.#context.role.serving && this.#replaced === undefined) return false
+    const mark = this.#inherited({ topic: own.topic, group })
+    return mark !== Mark.NO_FILTER && mark !== markOf(own)
+  }
+
+  start(): void {
+    this.#replaced = new Map()
+    this.#newUntilMs = this.#context.clock.monotonicMs() + POLLING_MS
+    this.#revisit(() => true)
+  }
+
+  stop(): void {
+    this.#replaced = undefined
+    this.#withoutOffsets.clear()
+  }
+
+  onRecord(record: StateRecord): void {
+    const isDeleted = this.#context.role.serving ? offsetsDeletedBy(record) : undefined
+    if (isDeleted === undefined) return
+    for (const [key, pair] of this.#replaced ?? []) if (isDeleted(pair)) this.#replaced?.delete(key)
+    this.#revisit(isDeleted)
+  }
+
+  /** Nothing else here is urgent, and every service has a duty twice a second. */
+  get nextMs(): number {
+    return this.#context.consumers.filters.changed.size > 0 ? 0 : Number.POSITIVE_INFINITY
+  }
+
+  duty(nowMs: number): boolean {
+    const { consumers, role } = this.#context
+    const { changed } = consumers.filters
+    consumers.filters.expire(nowMs)
+    if (this.#replaced !== undefined && nowMs >= this.#newUntilMs) {
+      this.#replaced = undefined
+      this.#revisit(() => true)
+    }
+    if (this.#withoutOffsets.size > 0 && nowMs >= this.#retryAtMs) {
+      for (const of of this.#withoutOffsets) changed.add(of)
+      this.#withoutOffsets.clear()
+      this.#retryAtMs = nowMs + RETRY_MS
+    }
+    if (changed.size === 0) return false
+    for (const of of changed.values().take(MARKS_PER_DUTY)) {
+      changed.delete(of)
+      if (role.serving) this.#write(of, nowMs)
+    }
+    return true
+  }
+
+  #revisit(isMeant: (pair: Pair) => boolean): void {
+    const { filters } = this.#context.consumers
+    for (const of of filters.all()) if (isMeant(of)) filters.changed.add(of)
+  }
+
+  #write(of: TopicFilters, nowMs: number): void {
+    const { topic, group, filters } = of
+    const [first] = filters.values()
+    if (first === undefined) return
+    let mark = filters.size > 1 ? Mark.SEVERAL : markOf(first.subscription)
+    if (this.mayMissFilters(group, first.subscription)) mark = Mark.SEVERAL
+    const stored = this.#stored(of)
+    if (mark === stored) return
+    if (!this.#offsets.hasAny(topic, group)) {
+      this.#withoutOffsets.add(of)
+      return
+    }
+    this.#replaced?.getOrInsert(`${topic} ${group}`, { topic, group, mark: stored })
+    this.#offsets.updateCounts(topic, group, [['filterMark', 0, mark]], nowMs)
+  }
+
+  #inherited(pair: Pair): number {
+    return this.#replaced?.get(`${pair.topic} ${pair.group}`)?.mark ?? this.#stored(pair)
+  }
+
+  #stored({ topic, group }: Pair): number {
+    return this.#offsets.count(topic, group, 'filterMark', 0)
+  }
+}
+
+function markOf(subscription: Subscription): number {
+  return takesAll(subscription) ? Mark.NO_FILTER : Mark.FIRST_HASH + crc32(filterKey(subscription))
+}
