@@ -4,6 +4,7 @@
  */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { connect } from '@ringledger/messaging'
 import { newDriver, newName } from '../harness/client-test.ts'
 import { STEADY_LEADER, useCluster } from '../harness/cluster.ts'
 import { eventually } from '../harness/eventually.ts'
@@ -137,4 +138,49 @@ test('a deployment that adds a tag loses nothing, also through a failover', {
       app.client.name,
     )
   })
+})
+
+test('messaging consumers with different tags each get their own messages', async (context) => {
+  const sender = new WaveSender(context, cluster())
+  const [name, group] = [newName('Orders'), newName('billing')]
+  await cluster().createTopic(name, 2)
+  const client = await connect({ nameServers: cluster().nameServer })
+  context.after(() => client.close())
+  const topic = client.topic(name, { valueEncoding: 'utf8' })
+  const got = { paid: [], refund: [], audit: [] }
+  const consume = (tag, into = group) => {
+    return topic.consume({ group: into, tags: [tag] }, ({ value }) => void got[tag].push(value))
+  }
+  const arrive = (tag) => {
+    return eventually(() => got[tag].length >= WAVE_MESSAGES || undefined, {
+      what: tag,
+      limitMs: 120_000,
+    })
+  }
+  const consumers = [consume('paid'), consume('refund')]
+  const look = async () => {
+    const report = await mqadmin(
+      ['consumerConnection', '-g', group, '-n', cluster().nameServer],
+      [0, 1],
+    )
+    return /subscriptions differ/.test(report) || undefined
+  }
+  await eventually(look, { what: 'both consumers', pauseMs: 1_000 })
+  const sent = {}
+  for (const TAGS of Object.keys(got))
+    sent[TAGS] = await sender.send(name, TAGS, WAVE_MESSAGES, { TAGS })
+  await forAll(['paid', 'refund'], arrive)
+  await forAll(consumers, (consumer) => consumer.close())
+  for (const tag of ['paid', 'refund']) assert.deepEqual(got[tag].sort(), sent[tag])
+
+  // The connection stays open, so only its goodbye tells the broker that a consumer has gone.
+  const next = newName('billing')
+  const first = consume('audit', next)
+  await arrive('audit')
+  await first.close()
+  await sender.send(name, 'unwanted', WAVE_MESSAGES, { TAGS: 'audit' })
+  got.paid.length = 0
+  consume('paid', next)
+  await sender.send(name, 'last', WAVE_MESSAGES, { TAGS: 'paid' })
+  await arrive('paid')
 })

@@ -158,7 +158,10 @@ const CONSUMERS: Rows = {
   NOTIFICATION: [`${POP} requiresQueue?`],
   POLLING_INFO: ['consumerGroup topic queueId'],
   ACK_MESSAGE: [ACK, { offset: '$popOffset' }],
-  CHANGE_MESSAGE_INVISIBLETIME: [`${ACK} invisibleTime suspend?`, { offset: '$popOffset' }],
+  CHANGE_MESSAGE_INVISIBLETIME: [
+    `${ACK} invisibleTime suspend? clientId?`,
+    { offset: '$popOffset' },
+  ],
   BATCH_ACK_MESSAGE: [
     '',
     {},

@@ -54,6 +54,27 @@ test('popped history is acknowledged, extended and redelivered', (t) => {
   assert.deepEqual([last.text, last.message.reconsumeTimes, others], ['2', 1, []])
 })
 
+test('a created consumer group starts at its creation, also if that is in the history', (t) => {
+  const broker = popLeader(t, BUCKET)
+  const history = new FakeHistory(broker).keep('T')
+  sendNumbers(broker, 0, 3)
+  broker.advance(1_000)
+  assert.equal(broker.request({ code: 200, body: '{"groupName":"G"}' })?.code, 0)
+  sendNumbers(broker, 3, 6)
+  history.archive()
+  const ext = { consumerGroup: 'G', topic: 'T', queueId: '0' }
+  assert.equal(history.request({ code: 14, ext })?.code, ResponseCode.QUERY_NOT_FOUND)
+  assert.equal(broker.request({ code: 30, ext })?.ext.offset, '3')
+  assert.deepEqual(numbers(poppedIn(history.request(popRequest({ initMode: '1' })))), [3, 4, 5])
+})
+
+test('in the history too, a pop leaves a message to the consumer with its tag', (t) => {
+  const { fetch } = archived(t)
+  const turns = ['B', 'A', 'B', 'A'].map((exp) => numbers(fetch({ exp, maxMsgNums: '1' })))
+  assert.deepEqual(turns, [[1], [2], [3], [4]])
+  assert.deepEqual(fetch({ exp: 'A' }), [])
+})
+
 test('a pop filters the history by tag', (t) => {
   assert.deepEqual(numbers(archived(t).fetch({ exp: 'B' })), [1, 3, 5])
 })
