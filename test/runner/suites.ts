@@ -116,7 +116,7 @@ export const FIXED_SUITES: readonly Suite[] = [
     name: 'upgrade',
     files: [
       ...testsIn('upgrade', 'downgrade downgraded-store open-pops greatest-retry-count'),
-      ...testsIn('upgrade', 'controller-mode pending-state plain-mode live-fake'),
+      ...testsIn('upgrade', 'controller-mode pending-state plain-mode live-fake kept-position'),
     ],
     programs: [],
     paths: [

@@ -15,6 +15,7 @@ import {
   requireExt,
 } from '@ringledger/protocol'
 import { orWhenPending } from '@ringledger/store'
+import { KEPT_POSITION_GROUP } from '@ringledger/store/state'
 import {
   confirmLeadership,
   messageQueue,
@@ -189,7 +190,9 @@ export const handleCloneOffsets: SlicedHandler = function* ({ ext }, context) {
 
 export const handleAllOffsets: SlicedHandler<'store'> = function* (_request, { store: { state } }) {
   const dataVersion = state.offsetsVersion
-  const pairs = [...state.offsetPairs()].filter(({ group }) => !isReaderName(group))
+  const pairs = [...state.offsetPairs()].filter(
+    ({ group }) => !isReaderName(group) && group !== KEPT_POSITION_GROUP,
+  )
   const topicsOfGroups = new Map<string, string[]>()
   for (const { topic, group } of pairs) {
     const topics = topicsOfGroups.get(group)

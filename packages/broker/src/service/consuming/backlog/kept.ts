@@ -5,10 +5,11 @@
 import { shellWord } from '@ringledger/base'
 import { isReaderName, isRetryTopic, isSystemGroup, sqsTopicOf } from '@ringledger/protocol'
 import { retentionMs } from '@ringledger/store/state'
-import type { QueueView } from '../../common/context/store-view.ts'
+import { type QueueView, queuesOf } from '../../common/context/store-view.ts'
 import { boundTopicOf, isLiteQueue } from '../../common/topics/lite-names.ts'
 import type { Needs } from '../context.ts'
 import { FOR_OFFSET_DELETION } from '../groups/members/presence.ts'
+import { nextOffset, readQueueCount } from './consumer-lag.ts'
 import { isDeletedGroup } from './deleted-groups.ts'
 
 type Context = Needs<'consumers' | 'offsets' | 'store'>
@@ -47,9 +48,9 @@ function isGivenUp(context: Context, topic: string, group: string): boolean {
   return !isUnused
 }
 
-/** The mildest command after which the consumer group keeps nothing of the topic. */
+/** The mildest command after which the consumer group keeps nothing of the topic. Empty: none. */
 export function releaseCommandOf(
-  context: Needs<'consumers' | 'settings' | 'store'>,
+  context: Needs<'consumers' | 'offsets' | 'settings' | 'store'>,
   topic: string,
   group: string,
 ): string {
@@ -62,8 +63,21 @@ export function releaseCommandOf(
     const cluster = context.settings.brokerClusterName
     return `mqadmin deleteSubGroup -c ${shellWord(cluster)} -g ${shellWord(group)} -r true`
   }
-  const isOwn = isRetryTopic(topic) || boundTopicOf(config) === topic
-  const isDropped = !isOwn && consumers.presence(FOR_OFFSET_DELETION, topic).state === 'stopped'
-  if (!isDropped) return skip
+  // A reset reaches neither lite topics nor the offsets of broadcasting consumers.
+  if (boundTopicOf(config) === topic || context.store.state.derived.broadcasting.has(group))
+    return ''
+  if (isRetryTopic(topic)) return skip
+  if (consumers.presence(FOR_OFFSET_DELETION, topic).state !== 'stopped') {
+    return hasStranded(context, topic, group) ? '' : skip
+  }
   return `mqadmin deleteGroupOffset -g ${shellWord(group)} -t ${shellWord(topic)} --yes`
+}
+
+/** A reset covers only the readable queues. */
+function hasStranded(context: Needs<'offsets' | 'store'>, topic: string, group: string): boolean {
+  const { queues, reads } = context.store
+  const isLeft = (queue: QueueView): boolean =>
+    queue.queueId >= readQueueCount(context, topic) &&
+    nextOffset(context, queue, group) < queue.maxOffset
+  return reads.blocking('retention', () => queuesOf(queues, topic).some(isLeft))
 }

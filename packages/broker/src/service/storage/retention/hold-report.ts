@@ -1,5 +1,6 @@
 /** Tells operators who keeps expired segments, what releases them, and how long the disk lasts. */
 
+import { shellWord } from '@ringledger/base'
 import type { DiskUsage } from '@ringledger/io'
 import type { RetentionHolder } from '@ringledger/protocol'
 import type { NodeSettings } from '@ringledger/settings'
@@ -65,14 +66,30 @@ export function timeUntilFullMs(
   return Math.min(Number.MAX_SAFE_INTEGER, Math.floor(Math.max(0, leftBytes) / bytesPerMs))
 }
 
-export function holderText({ kind, group, topic, keptBytes, command }: RetentionHolder): string {
-  const subject = {
+export function holderText(holder: RetentionHolder): string {
+  const size = `${Math.ceil(holder.keptBytes / 2 ** 20)} MiB`
+  return `${subjectOf(holder)} keep ${size} of expired log. ${remedyOf(holder)}`
+}
+
+/** For a disk that is full before a segment has expired. `hold` is in the oldest segment. */
+export function unexpiredText(clusterName: string, hold: Hold | undefined): string {
+  const remedy = `run: mqadmin deleteConsumedCommitLog -c ${shellWord(clusterName)}`
+  if (hold === undefined) return `no segment has expired. To delete the consumed ones, ${remedy}`
+  return `no segment has expired, and the oldest has ${subjectOf(hold)}. Once they are finished, ${remedy}`
+}
+
+function subjectOf({ kind, group, topic }: Holder): string {
+  return {
     consumerGroup: `messages of ${topic} that the consumer group ${group} has not consumed`,
     deadLetters: `pending dead letters of the consumer group ${group}`,
     abandonedTransactions: 'abandoned transactions',
     openTransactions: 'open transactions',
   }[kind]
-  const remedy =
-    command === '' ? 'Start their producers, which end them' : `To give them up, run: ${command}`
-  return `${subject} keep ${Math.ceil(keptBytes / 2 ** 20)} MiB of expired log. ${remedy}`
+}
+
+function remedyOf({ kind, group, command }: RetentionHolder): string {
+  if (command !== '') return `To give them up, run: ${command}`
+  return kind === 'consumerGroup'
+    ? `To see why they wait, run: mqadmin consumerProgress -g ${shellWord(group)}`
+    : 'Start their producers, which end them'
 }

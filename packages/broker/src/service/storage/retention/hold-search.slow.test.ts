@@ -98,6 +98,21 @@ test('a full disk names the holder, takes acknowledgements, and is freed by them
   assert.ok(settle(broker) > held)
 })
 
+test('a disk that is full before a segment expires names the backlog and the remedy', (t) => {
+  const broker = popLeader(t, AGING, 1)
+  commit(broker, 'G', 0)
+  send(broker, 'first')
+  grow(broker)
+  broker.usedRatios = { log: 0.91, rest: 0.91 }
+  broker.port.diskLevel = DiskLevel.FULL
+  settle(broker)
+  const remedy = 'run: mqadmin deleteConsumedCommitLog -c DefaultCluster$'
+  assert.match(sendFiller(broker).remark, new RegExp(`oldest has messages of T .* G .*${remedy}`))
+  consumeAll(broker)
+  settle(broker)
+  assert.match(sendFiller(broker).remark, new RegExp(`To delete the consumed ones, ${remedy}`))
+})
+
 test('the command for a forgotten consumer group works when the reserve is used up', (t) => {
   const { broker, held } = withBacklog(t)
   expire(broker)
@@ -119,6 +134,10 @@ test('the command for a running consumer group gives up only the one topic', (t)
   }
   assert.equal(commandWith(2, ['T']), 'mqadmin skipAccumulatedMessage -g G -t T --dropRetries')
   assert.equal(commandWith(3, ['Other']), 'mqadmin deleteGroupOffset -g G -t T --yes')
+  const config = { ...defaultTopicConfig('T', 1), readQueueNums: 0 }
+  broker.writeRecord({ kind: 'topic', config })
+  broker.port.commit()
+  assert.equal(commandWith(4, ['T']), '', 'a skip would not reach the stranded message')
 })
 
 for (const [name, more] of [
@@ -279,6 +298,14 @@ test('with consumers that keep up, the log levels off as it does with deletion b
   }
   assert.deepEqual(sizesWith({}), [1, 1, 1])
   assert.deepEqual(sizesWith({ deleteUnconsumedEnable: true }), [1, 1, 1])
+})
+
+test('tools that export all consumer offsets do not get the position', (t) => {
+  const { broker, held } = withBacklog(t)
+  settle(broker)
+  assert.equal(keptPositionIn(broker.store.state), held)
+  const text = `${broker.request({ code: Code.GET_ALL_CONSUMER_OFFSET }).body}`
+  assert.deepEqual([text.includes('T@G'), text.includes('RETENTION')], [true, false])
 })
 
 test('an offset reset takes the position back', (t) => {

@@ -24,6 +24,7 @@ import {
   holdersOf,
   holderText,
   timeUntilFullMs,
+  unexpiredText,
 } from './hold-report.ts'
 import type { Mover } from './holds.ts'
 import type { LogSegment, LogSegments } from './log-segments.ts'
@@ -188,7 +189,11 @@ export class Retention implements BrokerService {
   /** For a rejected send: why retention does not free the disk, and what does. */
   get fullDiskAdvice(): string {
     const [holder] = this.holders
-    return holder === undefined ? 'run "mqadmin doctor" for the cause' : holderText(holder)
+    if (holder !== undefined) return holderText(holder)
+    if (this.obstacle !== 'unexpired') return 'run "mqadmin doctor" for the cause'
+    const { settings, store } = this.#dependencies
+    const hold = this.#found?.holds.find(({ position }) => position <= store.logFirstPosition)
+    return unexpiredText(settings.brokerClusterName, hold)
   }
 
   measure(samples: MetricSamples): void {
