@@ -521,7 +521,7 @@ function changedGroup(
   if (known === undefined) return config
   const { creation: _, isBroadcasting = known.isBroadcasting, ...changed } = config
   const { creation } = known
-  return { ...changed, ...(creation && { creation }), ...(isBroadcasting && { isBroadcasting }) }
+  return { ...changed, ...(isBroadcasting && { isBroadcasting }), ...(creation && { creation }) }
 }
 
 function accessProblem(record: AccessRecord, { users, quotas }: LatestTables): string | undefined {
