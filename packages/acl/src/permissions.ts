@@ -20,6 +20,11 @@ export interface Need {
   readonly actions: readonly Action[]
   /** Shows only names, settings, offsets or statistics, which RocketMQ 4 shows to every account. */
   readonly isMetadata?: true
+  /**
+   * The topic from which a message has come into another one. It needs no entry, but must not be
+   * denied. With an empty name, no topic may be.
+   */
+  readonly isOrigin?: true
 }
 
 export type Verdict = 'allowed' | 'denied' | 'no policy'
@@ -58,11 +63,23 @@ export class Permissions {
    * always deny.
    */
   verdict(need: Need, address: string | undefined): Verdict {
+    if (need.isOrigin) return this.#deniesOrigin(need, address) ? 'denied' : 'allowed'
     for (const rules of this.#levels) {
       const rule = rules.find((candidate) => fits(candidate, need, address))
       if (rule !== undefined) return rule.isDenial ? 'denied' : 'allowed'
     }
     return 'no policy'
+  }
+
+  /** A Deny on all topics does not count, because it only states what holds without any entry. */
+  #deniesOrigin(need: Need, address: string | undefined): boolean {
+    const rules = this.#levels.flat()
+    const isException = (rule: Rule | undefined): boolean =>
+      rule?.isDenial === true && rule.rank > 0
+    if (need.name !== '') return isException(rules.find((rule) => fits(rule, need, address)))
+    return rules.some(
+      (rule) => isException(rule) && fits(rule, { ...need, name: rule.name }, address),
+    )
   }
 }
 

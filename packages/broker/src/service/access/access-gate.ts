@@ -4,7 +4,7 @@
  */
 
 import type { Need } from '@ringledger/acl'
-import { entriesOf, proposeGrant } from '@ringledger/acl'
+import { entriesOf, Permissions, proposeGrant } from '@ringledger/acl'
 import type { Clock, EventLog } from '@ringledger/base'
 import type { GrantProposal } from '@ringledger/protocol'
 import { type RemotingCommand, RequestCode, ResponseCode } from '@ringledger/protocol'
@@ -17,7 +17,7 @@ import type { Connections } from '../common/port/connections.ts'
 import { clientHost } from './client-host.ts'
 import { DeniedClients } from './denied-clients.ts'
 import type { Grants } from './grants.ts'
-import { needsOf, type RuleEnvironment } from './needs.ts'
+import { needsOf, ORIGIN_REMEDY, type RuleEnvironment } from './needs.ts'
 import { Rejections } from './rejections.ts'
 import { accessKeyOf, hasSignatureOf } from './request-signer.ts'
 import type { Users } from './users.ts'
@@ -184,11 +184,12 @@ export class AccessGate implements RequestGate {
     const host = caller?.host
     if (user.userType === 'Super') return undefined
     const need = inheritedNeed(asked, derived)
-    const verdict = users.permissionsOf(user.username)?.verdict(need, host) ?? 'no policy'
+    const verdict = (users.permissionsOf(user.username) ?? NO_PERMISSIONS).verdict(need, host)
     return verdict === 'allowed' ? undefined : denialText(user, need, host, verdict)
   }
 }
 
+const NO_PERMISSIONS = new Permissions({ policies: [] })
 const UNSIGNED = 'the request is not signed, so it has no permissions'
 
 /** These requests require an administrator even if authentication is disabled. */
@@ -212,12 +213,13 @@ function rejection(reason: string): RequestError {
 
 function denialText(
   { username }: UserRow,
-  { type, name }: Need,
+  { type, name, isOrigin }: Need,
   address: string | undefined,
   verdict: string,
 ): string {
   const detail = verdict === 'denied' ? 'the decision is deny.' : 'no matched policies.'
   const resource = `${type}:${name === '' ? '*' : name}`
   const from = address ?? 'an unknown address'
-  return `${subjectOf(username)} has no permission to access ${resource} from ${from}, ${detail}`
+  const text = `${subjectOf(username)} has no permission to access ${resource} from ${from}, ${detail}`
+  return isOrigin ? `${text} ${ORIGIN_REMEDY}` : text
 }

@@ -6,6 +6,7 @@ import { type InvalidDenial, isSystemTopic, MessageView, PropertyName } from '@r
 import type { Needs } from '../common/context/context.ts'
 import type { BrokerReport } from '../common/context/report.ts'
 import { unitOf } from '../common/context/store-view.ts'
+import { originsOf } from '../common/messages/origin-topics.ts'
 import { readKeptMessage } from '../common/messages/read-message.ts'
 import type { Meters } from '../common/quotas/meters.ts'
 import { AccessGate, type RequestGate } from './access-gate.ts'
@@ -39,6 +40,10 @@ export function createAccess(dependencies: Dependencies): Access | undefined {
     world: {
       clusterName: settings.brokerClusterName,
       topicAt: (physicalOffset: number) => topicAt(dependencies, physicalOffset),
+      originsAt: (physicalOffset: number) => {
+        const bytes = readKeptMessage(dependencies, physicalOffset)
+        return bytes ? originsOf(new MessageView(bytes)) : []
+      },
     },
     clock,
     connections,

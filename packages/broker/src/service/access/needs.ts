@@ -22,7 +22,14 @@ import {
   SystemTopic,
 } from '@ringledger/protocol'
 import type { Action, ResourceType } from '@ringledger/store/state'
-import { consumerGroupNeed, metadataNeed, topicNeed } from '../common/context/authorize.ts'
+import {
+  consumerGroupNeed,
+  metadataNeed,
+  originNeed,
+  topicNeed,
+  uncheckedReadNeeds,
+} from '../common/context/authorize.ts'
+import { holdsOthers } from '../common/context/holding-topics.ts'
 import {
   type BrokerRequest,
   bodyObject,
@@ -36,7 +43,12 @@ export interface RuleEnvironment {
   readonly clusterName: string
   /** The topic for which the message at this offset was sent; undefined when there is none. */
   topicAt(physicalOffset: number): string | undefined
+  /** The topics from which the retry or dead letter at this offset has come. */
+  originsAt(physicalOffset: number): string[]
 }
+
+export const ORIGIN_REMEDY =
+  'This read could show messages of a denied topic; use a user without that Deny.'
 
 /** None: every user may do it. */
 type Rule = (request: BrokerRequest, world: RuleEnvironment) => Need[]
@@ -178,7 +190,10 @@ function messageAt(field: string, ...actions: Action[]): Rule {
 /** Rejects here, because the handler would accept a message forged inside a body. */
 function needsAt(offset: number, actions: readonly Action[], world: RuleEnvironment): Need[] {
   const topic = world.topicAt(offset)
-  if (topic !== undefined) return [topicNeed(topic, actions)]
+  if (topic !== undefined) {
+    const origins = holdsOthers(topic) ? world.originsAt(offset) : []
+    return [topicNeed(topic, actions), ...origins.map((origin) => originNeed(origin, actions))]
+  }
   throw new RequestError(ResponseCode.SYSTEM_ERROR, `can not find message by the offset, ${offset}`)
 }
 
@@ -203,6 +218,7 @@ const oneTopicOrAll: Rule = ({ ext }, { clusterName }) => [
 /** The list shows keys. Without a topic, it needs the permission to read all such messages. */
 const abandonedTransactions: Rule = ({ ext }) => [
   topicNeed(ext.topic || SystemTopic.TRANS_CHECK_MAX_TIME, ['Get']),
+  ...uncheckedReadNeeds(ext.topic || SystemTopic.TRANS_CHECK_MAX_TIME, ['Get']),
 ]
 
 const consumeStats: Rule = ({ ext }) => {
@@ -215,6 +231,11 @@ const consumeStats: Rule = ({ ext }) => {
  */
 function metadata(rule: Rule): Rule {
   return (request, world) => rule(request, world).map(metadataNeed)
+}
+
+/** For a read whose handler does not check the origin of each message. */
+function unchecked(names: Fields, action: Action): Rule {
+  return both(fields(names, action), ({ ext }) => uncheckedReadNeeds(ext.topic ?? '', [action]))
 }
 
 function both(...rules: Rule[]): Rule {
@@ -277,12 +298,12 @@ const OF_CLIENTS: readonly (readonly [number, Rule])[] = [
   [Code.GET_MAX_OFFSET, metadata(fields(byTopic, 'Sub', 'Get'))],
   [Code.GET_MIN_OFFSET, metadata(fields(byTopic, 'Sub', 'Get'))],
   [Code.GET_EARLIEST_MSG_STORETIME, metadata(fields(byTopic, 'Sub', 'Get'))],
-  [Code.POP_MESSAGE, fields(consumer, 'Sub')],
+  [Code.POP_MESSAGE, unchecked(consumer, 'Sub')],
   [Code.POP_LITE_MESSAGE, fields(consumer, 'Sub')],
   [Code.LITE_SUBSCRIPTION_CTL, bodyList('subscriptionSet', named, 'Sub')],
   [Code.ACK_MESSAGE, popped],
   [Code.BATCH_ACK_MESSAGE, acknowledgements],
-  [Code.PEEK_MESSAGE, fields(consumer, 'Sub')],
+  [Code.PEEK_MESSAGE, unchecked(consumer, 'Sub')],
   [Code.CHANGE_MESSAGE_INVISIBLETIME, popped],
   [Code.NOTIFICATION, fields(consumer, 'Sub')],
   [Code.POLLING_INFO, metadata(fields(consumer, 'Sub', 'Get'))],
@@ -317,8 +338,8 @@ const OF_TOPICS_AND_GROUPS: readonly (readonly [number, Rule])[] = [
   [Code.GET_ALL_TOPIC_CONFIG, metadata(every('Topic', 'Get', 'List'))],
   [Code.GET_TOPIC_CONFIG, metadata(fields(byTopic, 'Get'))],
   // The handler omits the consumer groups that the user may not see.
-  [Code.QUERY_MESSAGE_TIMELINE, fields(byTopic, 'Get')],
-  [Code.QUERY_HELD_MESSAGES, fields(byTopic, 'Get')],
+  [Code.QUERY_MESSAGE_TIMELINE, unchecked(byTopic, 'Get')],
+  [Code.QUERY_HELD_MESSAGES, unchecked(byTopic, 'Get')],
   [Code.GET_PENDING_MESSAGES, metadata(oneTopicOrAll)],
   [Code.GET_ABANDONED_TRANSACTIONS, abandonedTransactions],
   [Code.GET_TOPIC_STATS_INFO, metadata(fields(byTopic, 'Get'))],

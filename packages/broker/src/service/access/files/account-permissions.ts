@@ -4,7 +4,8 @@
  */
 
 import type { FileAccount, Need, Permission } from '@ringledger/acl'
-import { SystemTopic } from '@ringledger/protocol'
+import { isRetryTopic, SystemTopic } from '@ringledger/protocol'
+import { ORIGIN_REMEDY } from '../needs.ts'
 
 /** `any`: one of PUB and SUB. `signature`: every account may do it. */
 type Demand = 'PUB' | 'SUB' | 'any' | 'admin' | 'signature'
@@ -22,7 +23,12 @@ export function rejectionOf(
   }
   // An administrator with explicit permissions has only those.
   if (isAdmin && topics.size + groups.size === 0) return undefined
-  for (const [{ type, name }, demand] of asked) {
+  for (const [{ type, name, isOrigin }, demand] of asked) {
+    if (isOrigin) {
+      const denied = (name === '' ? [...topics.keys()] : [name]).find((one) => denies(account, one))
+      if (denied === undefined) continue
+      return `No default permission for topic:${denied}. ${ORIGIN_REMEDY}`
+    }
     if (demand === 'admin' || demand === 'signature') continue
     if (name === SystemTopic.TRACE && demand === 'PUB') continue
     const isGroup = type === 'Group'
@@ -33,6 +39,13 @@ export function rejectionOf(
     return `No default permission for ${type.toLowerCase()}:${name}`
   }
   return undefined
+}
+
+/** Whether a line for the topic says DENY, or takes away the SUB of the default. */
+function denies({ topics, defaultTopic }: FileAccount, topic: string): boolean {
+  const permission = topics.get(topic)
+  if (permission === undefined || isRetryTopic(topic) || allows(permission, 'SUB')) return false
+  return permission.length === 0 || allows(defaultTopic, 'SUB')
 }
 
 function demandOf({ type, actions, isMetadata }: Need): Demand {

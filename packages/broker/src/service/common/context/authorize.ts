@@ -6,6 +6,7 @@
 import type { Need } from '@ringledger/acl'
 import { groupOfRetryOrDlqTopic, isRetryTopic } from '@ringledger/protocol'
 import type { Action, DerivedGroups } from '@ringledger/store/state'
+import { holdsOthers, UNKNOWN_ORIGIN } from './holding-topics.ts'
 import type { BrokerRequest, Caller, Ticket } from './request.ts'
 
 /** What stays valid of a request after its handler has returned. */
@@ -43,12 +44,15 @@ export function reauthorizeConsumer(
   group: string,
   topic: string,
   { access }: { readonly access: RevocableAccess | undefined },
+  isPop = false,
 ): void {
   if (access === undefined) return
   if (ticket.receivedMs !== undefined && ticket.receivedMs > access.grants.withdrawnAtMs) return
   const origin = { code: ticket.code, ticket, caller }
   access.gate.demand(origin, consumerGroupNeed(group, ['Sub']))
   access.gate.demand(origin, topicNeed(topic, ['Sub']))
+  if (!isPop) return
+  for (const need of uncheckedReadNeeds(topic, ['Sub'])) access.gate.demand(origin, need)
 }
 
 /**
@@ -70,6 +74,16 @@ export function topicNeed(topic: string, actions: readonly Action[]): Need {
   return isRetryTopic(topic)
     ? consumerGroupNeed(topic, actions)
     : { type: 'Topic', name: topic, actions }
+}
+
+/** For a message of `topic` that is read in a system, retry or dead-letter topic. */
+export function originNeed(topic: string, actions: readonly Action[]): Need {
+  return { type: 'Topic', name: topic, actions, isOrigin: true }
+}
+
+/** For a way of reading that does not check the origin of each message. */
+export function uncheckedReadNeeds(topic: string, actions: readonly Action[]): Need[] {
+  return holdsOthers(topic) ? [originNeed(UNKNOWN_ORIGIN, actions)] : []
 }
 
 export function consumerGroupNeed(group: string, actions: readonly Action[]): Need {

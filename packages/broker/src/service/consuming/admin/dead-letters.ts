@@ -19,7 +19,7 @@ import {
 } from '@ringledger/protocol'
 import { isCount, type OffsetRange, unionOf } from '@ringledger/store/state'
 import type { AppendResult } from '../../../shared/core-port-api.ts'
-import { authorize, topicNeed } from '../../common/context/authorize.ts'
+import { authorize, originNeed, topicNeed } from '../../common/context/authorize.ts'
 import { confirmLeadership, requireServing } from '../../common/context/change-responses.ts'
 import { exclusively } from '../../common/context/exclusively.ts'
 import { changeError } from '../../common/context/failures.ts'
@@ -34,6 +34,7 @@ import { callback, loaded, type Steps } from '../../common/context/sliced-reques
 import type { ChangeFailure } from '../../common/context/state-changes.ts'
 import { type QueueView, queuesOf } from '../../common/context/store-view.ts'
 import { firstStoredMs, isMoved } from '../../common/messages/moved-messages.ts'
+import { originsOf } from '../../common/messages/origin-topics.ts'
 import { appendFailure } from '../../common/messages/put-message.ts'
 import { readKept } from '../../common/messages/queue-reader.ts'
 import { appendRetries, prepareTarget } from '../../common/retries/retry-writer.ts'
@@ -52,8 +53,9 @@ const busyQueues = new WeakSet<QueueView>()
 /**
  * Without `queueId`: how many dead letters are pending in each queue, and between which offsets.
  */
-const handleGetDeadLetters: SlicedHandler = function* ({ ext }, context) {
+const handleGetDeadLetters: SlicedHandler = function* (request, context) {
   requireServing(context)
+  const { ext } = request
   const group = requireExt(ext, 'group')
   const topic = dlqTopicOf(group)
   if (ext.queueId === undefined) {
@@ -67,8 +69,20 @@ const handleGetDeadLetters: SlicedHandler = function* ({ ext }, context) {
   const to = extLong(ext, 'toOffset')
   const range: OffsetRange = [extLong(ext, 'fromOffset'), to]
   const { letters, next } = yield* exclusively(context, topic, readBatch(queue, [range], context))
+  authorizeOrigins(request, letters, context)
   const body = Buffer.concat(letters.map((letter) => asFirstStored(letter, context)))
   return { code: ResponseCode.SUCCESS, ext: { nextOffset: String(next ?? to) }, body }
+}
+
+/** Tools act on the ranges that they have listed, so a list must not omit a dead letter. */
+function authorizeOrigins(
+  request: BrokerRequest,
+  letters: readonly Letter[],
+  context: Needs<'access'>,
+): void {
+  if (context.access === undefined) return
+  const origins = new Set(letters.flatMap(({ bytes }) => originsOf(new MessageView(bytes))))
+  for (const origin of origins) authorize(request, originNeed(origin, ['Sub']), context)
 }
 
 /** A moved dead letter looks like its original, except for its offset message id. */
@@ -209,6 +223,7 @@ function* resend(
 ): Steps<Response> {
   const { letters, next } = yield* readBatch(queue, ranges, context)
   if (letters.length === 0) return countResponse(0)
+  authorizeOrigins(request, letters, context)
   const copies: ResentCopy[] = []
   for (const { bytes } of letters) {
     const letter = new MessageView(bytes)

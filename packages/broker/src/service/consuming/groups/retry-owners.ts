@@ -117,7 +117,11 @@ function hasOriginal(context: Context, topic: string, retry: Retry): boolean {
   )
 }
 
-function messageAt({ store: { reader } }: Context, position: number): StoredMessage | undefined {
+/** Undefined for a message that is unreadable. Runs as an attempt. */
+export function messageAt(
+  { store: { reader } }: Context,
+  position: number,
+): StoredMessage | undefined {
   return orWhenCorrupt(undefined, () => {
     const bytes = Buffer.allocUnsafe(Math.max(0, reader.sizeAt(position)))
     const isThere = bytes.length > 0 && reader.read(position, bytes.length, bytes, 0)

@@ -15,8 +15,11 @@ import {
 import { orWhenPending } from '@ringledger/store'
 import { retentionMs } from '@ringledger/store/state'
 import { afterReads } from '../../common/context/after-reads.ts'
+import { originNeed } from '../../common/context/authorize.ts'
+import { holdsOthers } from '../../common/context/holding-topics.ts'
 import { type BrokerRequest, RequestError, type Response } from '../../common/context/request.ts'
 import { requireKnownCommit } from '../../common/context/store-view.ts'
+import { originsOf } from '../../common/messages/origin-topics.ts'
 import { readKeptMessage, readStoredMessage } from '../../common/messages/read-message.ts'
 import type { Handler, Needs } from '../context.ts'
 import { findByTag } from './tag-query.ts'
@@ -41,11 +44,14 @@ export const handleViewMessage: Handler<'clock' | 'store'> = (request, context) 
 }
 
 export const handleQueryMessage: Handler = (request, context) => {
-  const read = (): Response => query(request.ext, context)
+  const read = (): Response => query(request, context)
   return afterReads(context, request.ticket, read, (response) => response)
 }
 
-function query(ext: BrokerRequest['ext'], context: Needs<'clock' | 'store' | 'topics'>): Response {
+function query(
+  { code, ext, caller }: BrokerRequest,
+  context: Needs<'access' | 'clock' | 'store' | 'topics'>,
+): Response {
   const topic = requireExt(ext, 'topic')
   const key = requireExt(ext, 'key')
   const byUniqueKey = extBool(ext, '_UNIQUE_KEY_QUERY', false)
@@ -61,8 +67,11 @@ function query(ext: BrokerRequest['ext'], context: Needs<'clock' | 'store' | 'to
         read: () => readStoredMessage(context, physicalOffset),
       }))
     : context.store.findByKey(topic, key, maxNum, beginMs, endMs)
+  const isDenied = (origin: string): boolean =>
+    context.access?.gate.allows(caller, code, originNeed(origin, ['Sub', 'Get'])) === false
   const matches = (message: StoredMessage): boolean =>
-    isTag ? message.properties.get(PropertyName.TAGS) === key : hasKey(message, topic, key)
+    (isTag ? message.properties.get(PropertyName.TAGS) === key : hasKey(message, topic, key)) &&
+    !(holdsOthers(topic) && originsOf(message).some(isDenied))
   let found = readMatching(context, candidates, matches)
   if (found.length < candidates.length) {
     for (const { physicalOffset } of candidates) requireKnownCommit(context.store, physicalOffset)

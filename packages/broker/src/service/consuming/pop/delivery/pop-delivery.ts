@@ -185,7 +185,7 @@ export class PopDelivery<P extends Pop = Pop> {
 
   #reauthorize(pop: P, ticket: Ticket): void {
     try {
-      reauthorizeConsumer(ticket, pop.caller, pop.group, pop.topic.topicName, this.#context)
+      reauthorizeConsumer(ticket, pop.caller, pop.group, pop.topic.topicName, this.#context, true)
     } catch (error) {
       // Another user of the consumer group may be waiting.
       this.#source.wakeAnother(pop)
