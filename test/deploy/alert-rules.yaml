@@ -329,6 +329,52 @@ tests:
             exp_annotations:
               summary: Up to 5 messages of T expired before g consumed them
 
+  - name: a forgotten consumer group and open transactions keep the log
+    interval: 1m
+    input_series:
+      - series: ringledger_retention_kept_bytes{cluster="C", node_id="a", member="n0", kind="consumerGroup", consumer_group="g", topic="T", command="mqadmin deleteSubGroup -c C -g g -r true"}
+        values: _x5 1073741824x20 stale
+      - series: ringledger_retention_disk_full_seconds{cluster="C", node_id="a", member="n0"}
+        values: _x5 172800x10 3600x9 stale
+      - series: ringledger_retention_kept_bytes{cluster="C", node_id="b", member="n0", kind="openTransactions", topic="H"}
+        values: _x30 1048576x5
+    alert_rule_test:
+      - { alertname: LogKept, eval_time: 4m }
+      - alertname: LogKept
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels:
+              {
+                severity: warning,
+                cluster: C,
+                node_id: a,
+                kind: consumerGroup,
+                consumer_group: g,
+                topic: T,
+              }
+            exp_annotations:
+              summary: a keeps 1GiB of expired log for unfinished messages of T in g
+              description: >-
+                The disk is full in 2d 0h 0m 0s, and then sends to all topics are rejected. Let the applications finish the messages.
+                To give them up, and release the log: mqadmin deleteSubGroup -c C -g g -r true
+      - { alertname: LogKeptFillsDisk, eval_time: 10m }
+      - alertname: LogKeptFillsDisk
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: critical, cluster: C, node_id: a }
+            exp_annotations:
+              summary: Unfinished messages fill the disks of a in 1h 0m 0s
+              description: Sends to all topics are then rejected. The alert LogKept and "mqadmin doctor" name the command that releases the log.
+      - { alertname: LogKept, eval_time: 28m }
+      - alertname: LogKept
+        eval_time: 31m
+        exp_alerts:
+          - exp_labels:
+              { severity: warning, cluster: C, node_id: b, kind: openTransactions, topic: H }
+            exp_annotations:
+              summary: b keeps 1MiB of expired log for unfinished messages of H
+              description: Let the applications finish the messages.
+
   - name: lag that only a follower reports
     interval: 1m
     input_series:

@@ -153,7 +153,28 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "The disk of {{ $labels.node_id }} {{ $labels.member }} is full"
-          description: "This replica rejects sends until space is freed."
+          description: 'This replica rejects sends until space is freed. "mqadmin doctor" says what fills it.'
+      # The command changes when consumers start or stop, which must not start a new alert.
+      - alert: LogKept
+        expr: max by (cluster, node_id, kind, consumer_group, topic) (ringledger_retention_kept_bytes)
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            {{ $labels.node_id }} keeps {{ $value | humanize1024 }}B of expired log for unfinished messages of
+            {{ $labels.topic }}{{ with $labels.consumer_group }} in {{ . }}{{ end }}
+          description: >-
+            {{ $place := printf "cluster=%q,node_id=%q" $labels.cluster $labels.node_id -}}
+            {{ with printf "ringledger_retention_disk_full_seconds{%s}" $place | query -}}
+            The disk is full in {{ . | first | value | humanizeDuration }}, and then sends to all topics are rejected.
+            {{ end }}Let the applications finish the messages.
+            {{- with printf "ringledger_retention_kept_bytes{%s,kind=%q,consumer_group=%q,topic=%q,command!=''}" $place $labels.kind $labels.consumer_group $labels.topic | query }}
+            To give them up, and release the log: {{ . | first | label "command" }}{{ end }}
+      - alert: LogKeptFillsDisk
+        expr: min by (cluster, node_id) (ringledger_retention_disk_full_seconds) < 24 * 3600
+        labels: { severity: critical }
+        annotations:
+          summary: "Unfinished messages fill the disks of {{ $labels.node_id }} in {{ $value | humanizeDuration }}"
+          description: 'Sends to all topics are then rejected. The alert LogKept and "mqadmin doctor" name the command that releases the log.'
       - alert: BrokerDiskAlmostFull
         expr: ringledger_disk_used_ratio > 0.85
         for: 15m
@@ -303,6 +324,7 @@ groups:
         annotations:
           summary: "{{ $value }} transactions of {{ $labels.topic }} were abandoned without an outcome"
           description: mqadmin doctor prints the remedy.
+      # Only where a setting or a topic's retention.time deletes unconsumed messages.
       - alert: MessagesExpireSoon
         expr: >-
           min by (cluster, consumer_group, topic)

@@ -3,6 +3,14 @@
  * model-translated, with the terms of RocketMQ's Chinese documentation.
  */
 export const CHINESE = {
+  '{broker} keeps {size} of expired log for abandoned transactions.':
+    '{broker} 为被放弃的事务保留了 {size} 已过期的日志。',
+  '{broker} keeps {size} of expired log for messages of {topic} that {group} has not consumed.':
+    '{broker} 为 {group} 尚未消费的 {topic} 消息保留了 {size} 已过期的日志。',
+  '{broker} keeps {size} of expired log for open transactions.':
+    '{broker} 为未结束的事务保留了 {size} 已过期的日志。',
+  '{broker} keeps {size} of expired log for pending dead letters of {group}.':
+    '{broker} 为 {group} 待处理的死信保留了 {size} 已过期的日志。',
   '{count} blocked': '{count} 个被阻塞',
   'A broker does not enforce ACLs, because its authorizationEnabled is false.':
     '有 Broker 的 authorizationEnabled 为 false，ACL 在其上不生效。',
@@ -59,10 +67,16 @@ export const CHINESE = {
   'Each broadcasting consumer has its own offsets.': '每个广播消费者都有自己的消费位点。',
   'Either a canary lane or its baseline may have consumed it.':
     '该消息可能由灰度泳道消费，也可能由其基线消费。',
+  'Its disk is full in about {time}, and then sends to all topics are rejected.':
+    '它的磁盘将在约 {time}后写满，届时所有主题的发送都会被拒绝。',
+  'Its disk is full.': '它的磁盘已满。',
   Lane: '泳道',
   'Lane state': '泳道状态',
+  'Log cannot be deleted': '日志无法删除',
   open: '已开启',
+  'Show the consumer group': '查看消费者组',
   'Slowest consumer': '最慢的消费者',
+  'Start their producers, which end them.': '请启动它们的生产者，由生产者结束这些事务。',
   'Stuck messages': '卡住的消息',
   'The lag may be lower: a lane and its baseline also count the messages of each other.':
     '实际堆积量可能更低：泳道与其基线也会计入对方的消息。',
@@ -453,6 +467,7 @@ export const CHINESE = {
     '历史消息中有一段缺口，已由运维人员确认接受。',
   'The lag may be higher: a broker is still counting.':
     '实际堆积量可能更高：某个 Broker 仍在统计。',
+  'The log does not grow at present.': '日志目前没有增长。',
   'The search limit was reached.': '已达到查询上限。',
   'The secret key is never shown again. A super user has all permissions.':
     'SecretKey 之后不会再显示。超级用户拥有全部权限。',
@@ -461,6 +476,8 @@ export const CHINESE = {
   'There is no ACL entry.': '没有 ACL 条目。',
   'Queues can stall while these consumers differ. Give each application its own consumer group, or all consumers the same subscriptions.':
     '这些消费者不一致期间，队列可能停滞。请为每个应用使用单独的消费者组，或让所有消费者的订阅关系保持一致。',
+  'There is no current problem, but messages expired before these consumer groups consumed them:':
+    '当前没有问题，但曾有消息在以下消费者组消费之前过期：',
   'This broker version reports only consumer offsets.': '该版本的 Broker 只提供消费位点。',
   'This cluster requires authentication.': '该集群需要认证。',
   'This consumer group has no offsets yet.': '该消费者组还没有消费位点。',
@@ -472,6 +489,7 @@ export const CHINESE = {
   'timer set': '已设置定时',
   'Times redelivered': '重试次数',
   to: '到',
+  'To give the messages up, and release the log:': '要放弃这些消息并释放日志，请执行：',
   'To upload: {size}. Failed requests: {count}.': '待上传：{size}。失败的请求：{count}。',
   Topic: '主题',
   Topics: '主题',

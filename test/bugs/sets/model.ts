@@ -16,13 +16,13 @@ export const MODEL: Bug[] = bugSet('model', { oracle: 'model', seeds: 200 }, [
   },
   {
     name: 'new-leader-deletes',
-    breaks: 'a new leader deletes a consumer group in key order before its consumers reconnect',
+    breaks: 'a new leader deletes a consumer group before its consumers reconnect',
     from: 400_000_001,
     edits: [
       [
-        'packages/broker/src/service/consuming/groups/members/order-level.ts',
-        'presence(FOR_KEY_ORDER)',
-        'presence({ ...FOR_KEY_ORDER, reachMs: 0 })',
+        'packages/broker/src/service/consuming/admin/group-deletion.ts',
+        'presence(FOR_OFFSET_DELETION)',
+        'presence({ ...FOR_OFFSET_DELETION, reachMs: 0 })',
       ],
     ],
   },

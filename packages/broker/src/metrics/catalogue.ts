@@ -324,10 +324,11 @@ export const METRICS: Readonly<Record<string, MetricDefinition>> = {
   ringledger_disk_used_ratio: gauge('Disk usage, 0 to 1.', 'part'),
   ringledger_disk_full: gauge('1 while the disk has no space for new messages.'),
   ringledger_retention_kept_bytes: gauge(
-    'On the leader: the expired log that unfinished messages keep, for each of the five oldest holders. Absent while nothing is kept.',
+    'On the leader: the expired log that unfinished messages keep, for each of the five oldest holders, with the command that releases it. Absent while nothing is kept.',
     'kind',
     'consumer_group',
     'topic',
+    'command',
   ),
   ringledger_retention_disk_full_seconds: gauge(
     "On the leader, while expired log is kept: the time until sends are rejected, at the log's growth of the last day. Absent while the log does not grow.",

@@ -8,12 +8,12 @@ import { type Text, t } from '../language.ts'
 import { renderResponse } from '../parts.ts'
 import { useResponse } from '../use-response.ts'
 import { deadLettersLink } from './dead-letters-view.ts'
+import { type KeptLog, keptLog } from './kept-log.ts'
 
-interface Finding {
+interface Finding extends KeptLog {
   readonly kind: string
   readonly problem: string
   readonly advice: string
-  readonly group?: string
   /** A missing broker group, which may have been removed on purpose. */
   readonly missing?: string
 }
@@ -75,6 +75,7 @@ const HEADINGS: Readonly<Record<string, Text>> = {
   peersOutdated: 'Outdated membership',
   quota: 'Quota exceeded',
   limit: 'Limit',
+  logKept: 'Log cannot be deleted',
   popLimit: 'Limit reached',
   consumerIdle: 'Idle consumer',
   consumerLimit: 'Limit reached',
@@ -97,7 +98,7 @@ const HEADINGS: Readonly<Record<string, Text>> = {
 const FIRST_FINDINGS = 5
 
 export function Findings({ trouble, isReadOnly }: Props): ComponentChild {
-  const response = useResponse<Finding[]>('doctor', {}, 15_000)
+  const response = useResponse<Finding[]>('doctor', { losses: true }, 15_000)
   const { value, again } = response
   const [showsAll, setShowsAll] = useState(false)
   // Runs `doctor` again when that set changes.
@@ -106,16 +107,18 @@ export function Findings({ trouble, isReadOnly }: Props): ComponentChild {
     if (examined.current !== trouble) again()
     examined.current = trouble
   }, [trouble])
-  if (value?.length === 0) {
+  if (value?.every(isPast)) {
+    if (value.length > 0 && trouble === '') return pastLosses(value)
     return trouble === ''
       ? html`<p class="good">${t('The cluster is healthy.')}</p>`
       : html`<p class="bad">${t('A replica or leader is missing or unhealthy; diagnosing …')}</p>`
   }
-  return renderResponse(response, (found) => {
+  return renderResponse(response, (all) => {
+    const found = all.filter((one) => !isPast(one))
     const entries = (showsAll ? found : found.slice(0, FIRST_FINDINGS)).map(
       (finding) =>
         html`<p><b class="badge">${t(HEADINGS[finding.kind] ?? 'Problems')}</b>
-          <b>${finding.problem}</b><br />${remedy(finding)}
+          ${keptLog(finding) ?? html`<b>${finding.problem}</b><br />${remedy(finding)}`}
           ${!isReadOnly && finding.missing && forgetButton(finding.missing, again)}</p>`,
     )
     const more =
@@ -124,6 +127,22 @@ export function Findings({ trouble, isReadOnly }: Props): ComponentChild {
         ${t('Show all {count}', { count: found.length })}</button>`
     return html`<section class="card" aria-label=${t('Problems')}>${entries}${more}</section>`
   })
+}
+
+function isPast({ cause }: Finding): boolean {
+  return cause === 'past'
+}
+
+/** Nothing can be done about them, but the cluster has not been healthy. */
+function pastLosses(losses: readonly Finding[]): ComponentChild {
+  const groups = [...new Set(losses.map(({ group = '' }) => group))]
+  const links = groups
+    .slice(0, FIRST_FINDINGS)
+    .map((group) => html`${' '}<a href=${`#/groups/${encodeURIComponent(group)}`}>${group}</a>`)
+  const text = t(
+    'There is no current problem, but messages expired before these consumer groups consumed them:',
+  )
+  return html`<p>${text}${links}${groups.length > links.length && ' …'}</p>`
 }
 
 /** The remedy, as a link instead of a command where the page has an equivalent. */

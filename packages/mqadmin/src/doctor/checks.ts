@@ -64,6 +64,7 @@ import {
   findStalledReplication,
   findUnreachableReplicas,
 } from './servers/replica-findings.ts'
+import { findKeptLogs } from './servers/retention-findings.ts'
 import {
   findDeadStandbyAddresses,
   findLostPrimarySites,
@@ -105,6 +106,7 @@ export const CHECKS: readonly Check[] = [
   findRepeatedElections,
   findWitnessProblems,
   findFillingDisks,
+  findKeptLogs,
   findCorruption,
   findStuckMessages,
   findHistoryProblems,

@@ -65,8 +65,13 @@ export async function accountsAt(
       isUpperBound: one.isUpperBound === true,
       isSubscribed: one.isSubscribed === true,
       ...(expiry && {
-        expiry: { leftMs: Number(expiry.leftMs), retentionMs: Number(expiry.retentionMs) },
+        expiry: {
+          leftMs: Number(expiry.leftMs),
+          retentionMs: Number(expiry.retentionMs),
+          ...(expiry.isOfTopic === true && { isOfTopic: true as const }),
+        },
       }),
+      ...(one.oldestMs !== undefined && { oldestMs: Number(one.oldestMs) }),
     }
   })
 }

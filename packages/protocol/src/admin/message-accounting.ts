@@ -23,6 +23,8 @@ export interface Expiry {
   /** Until retention may delete the message; 0 if it may already. */
   readonly leftMs: number
   readonly retentionMs: number
+  /** That period is the topic's `retention.time`. */
+  readonly isOfTopic?: true
 }
 
 /** In the last quarter of the retention period, like the alert `MessagesExpireSoon`. */
@@ -45,6 +47,8 @@ export interface TopicAccounting {
   readonly isSubscribed: boolean
   /** Of the first message to expire among those that no consumer offset has passed. */
   expiry?: Expiry
+  /** The age of the oldest of those messages. */
+  oldestMs?: number
 }
 
 /** The messages that no consumer offset has passed, whether they are still stored or not. */

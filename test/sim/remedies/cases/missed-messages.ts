@@ -54,6 +54,10 @@ export const CASES: readonly Case[] = [
   },
   expiryCase("the log's retention period is raised", 72, ''),
   expiryCase("the topic's retention period is raised", 10, '+retention.time=10h'),
+  {
+    ...expiryCase("a topic's period that equals the log's is removed", 72, '+retention.time=72h'),
+    settings: { cleanFileForciblyEnable: false },
+  },
   expiryCase("the history's period is raised", 100, '+tiered.retention.time=100h', 'bucket'),
   {
     kind: 'messagesExpired',
@@ -69,6 +73,11 @@ export const CASES: readonly Case[] = [
       const hint = await drill.advice(/never consumed/, 'hint')
       const output = await drill.follow(hint, 'consumerProgress')
       output.says(/Expired/)
+      await drill.awaitHealth()
+      assert.match(await drill.mqadmin('doctor'), /^Messages were lost/m)
+      const { exitCode, output: listed } = await drill.cluster.mqadmin(['doctor', '--losses'])
+      assert.equal(exitCode, 1)
+      assert.match(listed, new RegExp(`^- .* expired before ${GROUP} consumed them`, 'm'))
     },
   },
   {

@@ -5,7 +5,11 @@ import type { Admin } from '../../client/admin.ts'
 import { type AdminCommand, count, separated } from '../../client/command.ts'
 import { ExitCode, NoNameServerError } from '../../client/errors.ts'
 import type { TextSink, View } from '../../client/view.ts'
-import { missedHint, unsubscribedHint } from '../../doctor/applications/accounting-findings.ts'
+import {
+  findPastLosses,
+  missedHint,
+  unsubscribedHint,
+} from '../../doctor/applications/accounting-findings.ts'
 import { quotaHint } from '../../doctor/applications/quota-findings.ts'
 import { CHECKS, SERVER_CHECKS } from '../../doctor/checks.ts'
 import { examine } from '../../doctor/examine.ts'
@@ -24,6 +28,7 @@ interface Options {
   readonly clusterName?: string
   readonly expect?: readonly string[]
   readonly wait?: number
+  readonly losses?: boolean
 }
 
 export const doctor: AdminCommand<Options> = {
@@ -42,6 +47,10 @@ export const doctor: AdminCommand<Options> = {
         'check only brokers and name servers, and wait until all are healthy and replicate',
       parse: count(0),
     },
+    {
+      flags: '--losses',
+      description: 'also count it as a problem if messages have ever expired unconsumed',
+    },
   ],
   example: 'doctor -n 127.0.0.1:9876',
   async run(admin, options, progress) {
@@ -56,7 +65,12 @@ export const doctor: AdminCommand<Options> = {
       progress?.write(await relayHint(admin, facts))
     }
     const caveat = unchecked ? '\nThe hints name what was not checked.' : ''
-    return viewOf(findings, `The cluster is healthy: ${summary}.${caveat}`)
+    const losses = facts === undefined ? [] : findPastLosses(facts)
+    const verdict =
+      losses.length === 0
+        ? `The cluster is healthy: ${summary}.`
+        : `Messages were lost: they expired before they were consumed. There is no current problem: ${summary}.`
+    return viewOf(options.losses ? [...findings, ...losses] : findings, `${verdict}${caveat}`)
   },
 }
 

@@ -53,21 +53,25 @@ export function findExpiringMessages(facts: ClusterFacts): Finding[] {
       return {
         kind: 'messagesExpireSoon',
         problem: `the oldest message of ${topic} on ${broker} that ${group} has not consumed expires ${timeLeftText(expiry?.leftMs ?? 0)}`,
-        advice: `let the consumer group catch up, or raise the retention period from ${durationText((expiry?.retentionMs ?? 0) / 1_000)}: ${retentionCommand(facts, account)}`,
+        advice: `let the consumer group catch up, or ${retentionAdvice(facts, account)}`,
         topic,
         group,
       }
     })
 }
 
-/** A topic's own period is shorter than the log's, and that of its history is longer. */
-function retentionCommand(facts: ClusterFacts, { broker, topic, expiry }: Account): string {
+/** A topic's own period cannot be raised above the log's, and that of its history is longer. */
+function retentionAdvice(facts: ClusterFacts, { broker, topic, expiry }: Account): string {
   const leader = facts.nodes.find((node) => node.broker === broker && node.id === 0)
-  const beyondLogMs =
-    Number(expiry?.retentionMs) - Number(configOf(leader)?.fileReservedTime) * HOUR_MS
-  if (!beyondLogMs) return settingCommand(broker, 'fileReservedTime', '<hours>')
+  const periodMs = expiry?.retentionMs ?? 0
+  const beyondLogMs = periodMs - Number(configOf(leader)?.fileReservedTime) * HOUR_MS
+  if (expiry?.isOfTopic && beyondLogMs >= 0) {
+    return `remove the topic's own retention period: ${attributeCommand(facts, broker, topic, '-retention.time')}`
+  }
+  const raise = `raise the retention period from ${durationText(periodMs / 1_000)}`
+  if (!beyondLogMs) return `${raise}: ${settingCommand(broker, 'fileReservedTime', '<hours>')}`
   const attribute = beyondLogMs < 0 ? 'retention.time' : 'tiered.retention.time'
-  return attributeCommand(facts, broker, topic, `+${attribute}=<hours>h`)
+  return `${raise}: ${attributeCommand(facts, broker, topic, `+${attribute}=<hours>h`)}`
 }
 
 /** Only a hint: a crashed consumer looks like an application that no longer needs the topic. */
@@ -83,6 +87,26 @@ export function unsubscribedHint({ unsubscribed = [] }: ClusterFacts): string {
   const command = `mqadmin consumerProgress -g ${shellWord(unsubscribed[0]?.group ?? '')}`
   const deletion = `mqadmin deleteGroupOffset -g ${shellWord(unsubscribed[0]?.group ?? '')} -t ${shellWord(unsubscribed[0]?.topic ?? '')} --yes`
   return `hint: no running consumer subscribes to the unconsumed messages of ${parts.join(', ')}\n  start the missing consumers, unless the topic is no longer needed. For details: ${command}\n  to give up a topic and its unconsumed messages: ${deletion}\n`
+}
+
+/**
+ * The losses that no other finding shows any more, because the consumer group has passed them.
+ * Nothing ends these findings, so `doctor` lists them only on request.
+ */
+export function findPastLosses(facts: ClusterFacts): Finding[] {
+  const isCurrent = (group: string, broker: string): boolean =>
+    (facts.accounts ?? []).some(
+      (one) => one.group === group && one.broker === broker && one.newlyExpired > 0,
+    )
+  return (facts.missed ?? [])
+    .filter(({ group, broker, expired }) => expired > 0 && !isCurrent(group, broker))
+    .map(({ group, broker, expired, isUpperBound }) => ({
+      kind: 'messagesExpired',
+      cause: 'past',
+      problem: `${messagesText(expired, isUpperBound)} on ${broker} expired before ${group} consumed them`,
+      advice: `for the numbers by topic: mqadmin consumerProgress -g ${shellWord(group)}`,
+      group,
+    }))
 }
 
 /** Empty if no consumer group has missed a message. */

@@ -215,6 +215,12 @@ export interface Finding {
   readonly group?: string
   /** A missing broker group, which may have been removed on purpose. */
   readonly missing?: string
+  /** Of `logKept`: the numbers and the command, for scripts and for the console's translation. */
+  readonly kept?: {
+    readonly keptBytes: number
+    readonly command: string
+    readonly diskFullInMs?: number
+  }
 }
 
 export type Check = (facts: ClusterFacts) => Finding[]

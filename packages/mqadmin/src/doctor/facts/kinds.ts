@@ -26,6 +26,7 @@ export const FINDING_KINDS = [
   'invalidDenial',
   'keyBlocked',
   'limit',
+  'logKept',
   'memberBehind',
   'memberDegraded',
   'memberDown',

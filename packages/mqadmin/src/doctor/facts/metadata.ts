@@ -150,6 +150,7 @@ export async function withUnreportedBacklogs(
   return { ...facts, accounts, groups }
 }
 
-function ageOf({ expiry }: Account): number | undefined {
-  return expiry && expiry.retentionMs - expiry.leftMs
+/** 0.7.0 reports only the expiry. */
+function ageOf({ oldestMs, expiry }: Account): number | undefined {
+  return oldestMs ?? (expiry && expiry.retentionMs - expiry.leftMs)
 }

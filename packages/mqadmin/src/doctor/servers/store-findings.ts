@@ -10,9 +10,10 @@ import {
   nameOf,
   type Values,
 } from '../facts/facts.ts'
-import { configOf, latestOf, memberId } from '../facts/group-state.ts'
+import { configOf, latestOf, leaderIn, memberId } from '../facts/group-state.ts'
 import { settingCommand } from '../facts/remedy-commands.ts'
 import { reportsOf } from '../facts/unchecked.ts'
+import { holdersOf, releaseAdvice, subjectOf } from './retention-findings.ts'
 
 /** RocketMQ's defaults, for brokers that do not report their settings. */
 const DEFAULT_CLEAN_PERCENT = 75
@@ -22,7 +23,7 @@ const DEFAULT_REJECT_PERCENT = 90
 export function hasFullDisk(node: NodeFacts): boolean {
   const [status, config] = [latestOf(node), configOf(node)]
   if (status?.or('diskFull', false)) return true
-  return config !== undefined && diskOf(node).usedPercent > rejectPercent(config)
+  return config !== undefined && usedPercentOf(node) > rejectPercent(config)
 }
 
 /** Without a leader, nobody knows what is consumed. */
@@ -32,7 +33,7 @@ const LEADERLESS_ADVICE =
 
 export function fullDiskFinding(node: NodeFacts, leader: NodeFacts | undefined): Finding {
   const hasServingLeader = leader !== undefined && !latestOf(leader)?.optional('raftLeaderWaits')
-  const { usedPercent, cause, remedy } = diskOf(node)
+  const { usedPercent, cause, remedy } = diskOf(node, leader)
   return {
     kind: 'diskFull',
     broker: node.broker,
@@ -60,16 +61,20 @@ function freeingAdvice(node: NodeFacts): string {
     return 'add disk space. A lower fileReservedTime also deletes unconsumed messages'
   }
   const shorten = settingCommand(node.broker, 'fileReservedTime', '<hours>')
+  const otherwise = keepsUnconsumed(configOf(node))
+    ? 'give up the backlog that this command names'
+    : `count the unconsumed messages that a shorter retention period would delete: ${shorten} --dryRun`
   return (
     `let the consumers catch up, and delete what all of them have consumed: mqadmin deleteConsumedCommitLog --brokerName ${shellWord(node.broker)}. ` +
-    `If that frees too little, add disk space, or count the unconsumed messages that a shorter retention period would delete: ${shorten} --dryRun`
+    `If that frees too little, add disk space, or ${otherwise}`
   )
 }
 
 export function findFillingDisks({ nodes }: ClusterFacts): Finding[] {
   return reportsOf(nodes, 'commitLogDiskRatio').flatMap(([node]) => {
     const config = configOf(node) ?? {}
-    const { usedPercent, cause, remedy } = diskOf(node)
+    const leader = leaderIn(nodes.filter(({ broker }) => broker === node.broker))
+    const { usedPercent, cause, remedy } = diskOf(node, leader)
     const cleanPercent = Number(config.diskMaxUsedSpaceRatio) || DEFAULT_CLEAN_PERCENT
     if (!(usedPercent >= cleanPercent) || latestOf(node)?.or('diskFull', false)) return []
     return {
@@ -80,18 +85,25 @@ export function findFillingDisks({ nodes }: ClusterFacts): Finding[] {
   })
 }
 
-function diskOf(node: NodeFacts) {
-  const status = latestOf(node)
-  const [reason, freeing = freeingAdvice(node)] = obstacleOf(status, configOf(node) ?? {})
+function usedPercentOf(node: NodeFacts): number {
+  return Math.round(Number(latestOf(node)?.or('commitLogDiskRatio', undefined)) * 100)
+}
+
+/** Only the leader knows whose messages are kept. */
+function diskOf(node: NodeFacts, leader: NodeFacts | undefined) {
+  const [holder] = holdersOf(leader)
+  const [reason, freeing = freeingAdvice(node)] =
+    holder === undefined
+      ? obstacleOf(latestOf(node), configOf(node) ?? {})
+      : [
+          `the oldest segment has ${subjectOf(holder)}`,
+          `add disk space, or ${releaseAdvice(holder)}`,
+        ]
   const protection = `To reject sends instead of deleting unconsumed messages: ${settingCommand(node.broker, 'cleanFileForciblyEnable', 'false')}`
   const remedy =
     configOf(node)?.cleanFileForciblyEnable === 'true' ? `${freeing}. ${protection}` : freeing
   const cause = reason === undefined ? '' : `. Nothing can be deleted: ${reason}`
-  return {
-    usedPercent: Math.round(Number(status?.or('commitLogDiskRatio', undefined)) * 100),
-    cause,
-    remedy,
-  }
+  return { usedPercent: usedPercentOf(node), cause, remedy }
 }
 
 /** What kept the broker's last cleanup from deleting its oldest segment, and the remedy. */
@@ -108,8 +120,10 @@ function obstacleOf(
     case 'transactions':
       return [
         'the oldest segment has an open transaction',
-        'the leader abandons it; if this persists, check that the broker group has a leader',
+        'the leader moves it; if this persists, check that the broker group has a leader',
       ]
+    case 'unconsumed':
+      return ['the oldest segment has messages that are not consumed yet']
     case 'history':
       return [
         'the oldest segment has history that is not in the bucket yet',
@@ -147,8 +161,13 @@ function whatHappens(config: Values, usedPercent: number): string {
   const deletes =
     usedPercent >= force && config.cleanFileForciblyEnable !== 'false'
       ? 'deletes the oldest messages now, even if they have not expired'
-      : `deletes expired messages now, and every day at ${hours}`
+      : `deletes expired messages ${keepsUnconsumed(config) ? 'that are consumed ' : ''}now, and every day at ${hours}`
   return `the broker ${deletes}, and rejects sends at ${reject} %`
+}
+
+/** Apache's brokers and those of 0.7.0 lack the second setting, and delete by age. */
+function keepsUnconsumed(config: Values | undefined): boolean {
+  return config?.cleanFileForciblyEnable === 'false' && config.deleteUnconsumedEnable === 'false'
 }
 
 function rejectPercent(config: Values): number {

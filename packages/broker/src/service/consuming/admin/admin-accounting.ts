@@ -82,6 +82,7 @@ function* withExpiry(
   context: ConsumingContext,
 ): Steps<TopicAccounting> {
   let expiry: Expiry | undefined
+  let oldestMs: number | undefined
   for (let at = 0; at < nextMessages.length; at += QUEUES_PER_READ) {
     const some = nextMessages.slice(at, at + QUEUES_PER_READ)
     const times = yield* loaded(context, () =>
@@ -90,11 +91,13 @@ function* withExpiry(
       ),
     )
     for (const [index, { queue }] of some.entries()) {
-      expiry = earlierExpiry(context, expiry, queue, group, times[index] as number)
+      const storedMs = times[index] as number
+      expiry = earlierExpiry(context, expiry, queue, group, storedMs)
+      if (storedMs > 0) oldestMs = Math.max(oldestMs ?? 0, context.clock.wallMs() - storedMs)
     }
     yield
   }
-  return expiry === undefined ? totals : { ...totals, expiry }
+  return { ...totals, ...(expiry && { expiry }), ...(oldestMs !== undefined && { oldestMs }) }
 }
 
 export const ADMIN_ACCOUNTING_HANDLERS: ReadonlyMap<number, AnyHandler> = new Map([

@@ -23,10 +23,16 @@ export function earlierExpiry(
     keepsUnconsumed(settings) && store.reads.blocking('first offset', isKept)
       ? Number.POSITIVE_INFINITY
       : settings.fileReservedTime
-  const periodMs = retentionPeriodMs(hours, store.state.topics.get(queue.topic))
+  const config = store.state.topics.get(queue.topic)
+  const periodMs = retentionPeriodMs(hours, config)
   if (!Number.isFinite(periodMs)) return known
   const leftMs = Math.max(0, Math.min(periodMs, storedMs + periodMs - context.clock.wallMs()))
-  return known !== undefined && known.leftMs <= leftMs ? known : { leftMs, retentionMs: periodMs }
+  if (known !== undefined && known.leftMs <= leftMs) return known
+  return {
+    leftMs,
+    retentionMs: periodMs,
+    ...(retentionMs(config) === periodMs && { isOfTopic: true }),
+  }
 }
 
 export function retentionPeriodMs(

@@ -292,7 +292,22 @@ test('by default an unconsumed message expires only by the retention time of its
   send(broker, 1)
   assert.equal(accountOf(broker).expiry, undefined)
   setTopic(broker, { attributes: { 'retention.time': '20h' } })
-  assert.deepEqual(accountOf(broker).expiry, { leftMs: 20 * HOUR_MS, retentionMs: 20 * HOUR_MS })
+  assert.deepEqual(accountOf(broker).expiry, {
+    leftMs: 20 * HOUR_MS,
+    retentionMs: 20 * HOUR_MS,
+    isOfTopic: true,
+  })
+  setTopic(broker, { attributes: { 'retention.time': '10h' } })
+  assert.equal(accountOf(broker).expiry.isOfTopic, true)
+})
+
+test('the age of a backlog is known although it never expires', (t) => {
+  const broker = leader(t)
+  assert.equal(accountOf(broker).oldestMs, undefined)
+  send(broker, 1)
+  broker.advance(HOUR_MS)
+  send(broker, 1)
+  assert.equal(accountOf(broker).oldestMs, HOUR_MS)
 })
 
 test('the time left is that of the oldest unconsumed message, stranded or not', (t) => {
@@ -304,7 +319,11 @@ test('the time left is that of the oldest unconsumed message, stranded or not', 
   setTopic(broker, { readQueueNums: 1 })
   assert.deepEqual(accountOf(broker).expiry, { leftMs: 7 * HOUR_MS, retentionMs: 10 * HOUR_MS })
   setTopic(broker, { attributes: { 'retention.time': '4h' } })
-  assert.deepEqual(accountOf(broker).expiry, { leftMs: HOUR_MS, retentionMs: 4 * HOUR_MS })
+  assert.deepEqual(accountOf(broker).expiry, {
+    leftMs: HOUR_MS,
+    retentionMs: 4 * HOUR_MS,
+    isOfTopic: true,
+  })
 })
 
 test('a queue that becomes readable delivers its stranded messages, however old they are', (t) => {

@@ -197,8 +197,8 @@ export class Retention implements BrokerService {
   }
 
   measure(samples: MetricSamples): void {
-    for (const { kind, group, topic, keptBytes } of this.holders) {
-      samples.add('ringledger_retention_kept_bytes', keptBytes, kind, group, topic)
+    for (const { kind, group, topic, keptBytes, command } of this.holders) {
+      samples.add('ringledger_retention_kept_bytes', keptBytes, kind, group, topic, command)
     }
     const leftMs = this.diskFullInMs
     if (leftMs !== undefined) samples.add('ringledger_retention_disk_full_seconds', leftMs / 1_000)
