@@ -62,3 +62,19 @@ export function appendRetries(
   if (slot < 0) onDone({ ok: false, code: 'CLOSED' })
   else if (!port.appendAsOne(slot, copies, onDone)) onDone({ ok: false, code: 'BUSY' })
 }
+
+/** The same on a disk that rejects copies. If leadership moves, the first ones may commit alone. */
+export const appendRetriesForRetention: typeof appendRetries = (
+  context,
+  target,
+  copies,
+  onDone,
+) => {
+  const slot = context.topics.slotOf(target.topic, target.queueId)
+  const onAll = (results: readonly AppendResult[]): void => {
+    onDone(results.find(({ ok }) => !ok) ?? (results.at(-1) as AppendResult))
+  }
+  if (slot < 0) onDone({ ok: false, code: 'CLOSED' })
+  else if (!context.port.appendBatch(slot, copies, onAll, 'retention'))
+    onDone({ ok: false, code: 'BUSY' })
+}

@@ -18,7 +18,7 @@ import type { ChangeFailure } from '../../common/context/state-changes.ts'
 import type { TermScope, TermService } from '../../common/context/term.ts'
 import type { Needs, StorageContext } from '../context.ts'
 import type { FoundHolds, Hold } from './hold-report.ts'
-import type { Holder } from './holds.ts'
+import type { Holder, OnHold } from './holds.ts'
 import { type HoldOf, searchHolds } from './oldest-messages.ts'
 
 /** The oldest holders that a search remembers. */
@@ -125,16 +125,25 @@ export class HoldSearch implements TermService {
       return { offset: keptOffset, holder: { kind: 'consumerGroup', group, topic } }
     }
     const options = { isWanted: () => true, skipsUnread: true }
-    const searchedTo = yield* searchHolds(context, holdOf, hold, options)
-    for (const mover of retention.movers) yield* mover.forEachHold(hold)
+    const movable: { position: number; holder: Holder }[] = []
+    const sort: OnHold = (position, holder) => {
+      if (holder.kind === 'consumerGroup') hold(position, holder)
+      else movable.push({ position, holder })
+    }
+    const searchedTo = yield* searchHolds(context, holdOf, sort, options)
+    for (const mover of retention.movers) yield* mover.forEachHold(sort)
     const startOf = (position: number): number =>
       retention.segmentsBelow(Math.min(position, searchedTo)).endPosition
+    // From a consumer group's segment on, pending messages only wait for their move. Nobody should
+    // give them up, because that would free nothing.
+    const consumedStart = startOf(consumedPosition)
+    for (const { position, holder } of movable) if (position < consumedStart) hold(position, holder)
     const holds = oldest.map(({ position, holder }): Hold => {
       return { ...holder, position: startOf(position), command: commandOf(context, holder) }
     })
     return {
       keptPosition: startOf(oldest[0]?.position ?? searchedTo),
-      consumedPosition: startOf(consumedPosition),
+      consumedPosition: consumedStart,
       holds,
     }
   }

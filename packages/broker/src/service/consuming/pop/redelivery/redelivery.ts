@@ -13,6 +13,7 @@ import {
   msgPhysicalOffset,
 } from '@ringledger/protocol'
 import { orWhenPending } from '@ringledger/store'
+import { keptPositionIn } from '@ringledger/store/state'
 import { Join } from '../../../common/context/join.ts'
 import { RequestError } from '../../../common/context/request.ts'
 import { isPending, readKept } from '../../../common/messages/queue-reader.ts'
@@ -21,6 +22,7 @@ import type { PendingWork } from '../../../common/messages/stuck-messages.ts'
 import { encodeRetry, type RetryCause } from '../../../common/retries/retry-copy.ts'
 import {
   appendRetries,
+  appendRetriesForRetention,
   popTarget,
   prepareTarget,
   type RetryTarget,
@@ -47,6 +49,7 @@ const MAX_FETCHING = 16
 const FETCH_RETRY_MS = 2_000
 /** Pause after a message that could not be read or written. */
 const RETRY_MS = 500
+const HOUR_MS = 3_600_000
 
 const KEPT_BYTES = 128 * 1024
 const NAME_TOO_LONG = `the name of its retry topic would exceed ${MAX_RETRY_TOPIC_LENGTH} characters`
@@ -57,6 +60,7 @@ type RedeliveryContext = Needs<
   | 'offsets'
   | 'changes'
   | 'clock'
+  | 'diskFull'
   | 'log'
   | 'popLongPolls'
   | 'port'
@@ -198,13 +202,28 @@ export class Redelivery {
     const copies = this.#copies
     const cause = causeOf(checkpoint, this.due.isOfQueue(checkpoint))
     const next = (): Buffer | undefined => copies.next(checkpoint, target, cause)
+    const append = this.#blocksFullDisk(copies.oldest) ? appendRetriesForRetention : appendRetries
     for (let bytes = next(); bytes; bytes = next()) {
-      this.#write(checkpoint, target, bytes, copies.copiedMask, writes)
+      this.#write(checkpoint, target, bytes, copies.copiedMask, writes, append)
     }
     const { stuckMask, retryAtMs } = copies
     if (copies.goneMask !== 0) storeExpiredPops(this.#context, checkpoint.queue)
     this.#finish(checkpoint, copies.goneMask)
     writes.done()
+  }
+
+  /**
+   * A disk that rejects copies would stay full for ever if the message that waits for its copy kept
+   * the oldest segment. The copy has not expired, so a message takes this space only once.
+   */
+  #blocksFullDisk(message: Buffer | undefined): boolean {
+    const { clock, diskFull, settings, store } = this.#context
+    if (message === undefined || !diskFull('copy') || diskFull('record')) return false
+    const { physicalOffset, storeTimestampMs } = new MessageView(message)
+    return (
+      physicalOffset < keptPositionIn(store.state) + settings.mappedFileSizeCommitLog &&
+      storeTimestampMs <= clock.wallMs() - settings.fileReservedTime * HOUR_MS
+    )
   }
 
   #workOf(checkpoint: Checkpoint, bit: number): PendingWork {
@@ -229,13 +248,20 @@ export class Redelivery {
       : topic
   }
 
-  #write(checkpoint: Checkpoint, target: Target, copies: Buffer, mask: number, writes: Join): void {
+  #write(
+    checkpoint: Checkpoint,
+    target: Target,
+    copies: Buffer,
+    mask: number,
+    writes: Join,
+    append: typeof appendRetries,
+  ): void {
     const count = bitCount(mask)
     const sizeBytes = copies.length
     this.#inFlight += count
     this.#inFlightBytes += sizeBytes
     writes.add()
-    appendRetries(this.#context, target, copies, ({ ok }) => {
+    append(this.#context, target, copies, ({ ok }) => {
       this.#inFlight -= count
       this.#inFlightBytes -= sizeBytes
       if (ok) {
@@ -294,6 +320,11 @@ class RedeliveryCopies {
   ) {
     this.#workOf = workOf
     this.#context = context
+  }
+
+  /** The first message that `begin` has found. */
+  get oldest(): Buffer | undefined {
+    return this.#messages[0]?.bytes
   }
 
   /**
