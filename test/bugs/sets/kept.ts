@@ -3,6 +3,10 @@ import { type Bug, bugSet, type Suits } from '../bug.ts'
 
 const RETENTION = 'packages/broker/src/service/storage/retention'
 const BACKLOG = 'packages/broker/src/service/consuming/backlog'
+const SERVICE = 'packages/broker/src/service'
+const LETTERS = `${SERVICE}/consuming/admin/dead-letter-moves.slow.test.ts`
+const TRANSACTIONS = `${SERVICE}/producing/transactions`
+const MOVES = `${TRANSACTIONS}/transaction-moves.slow.test.ts`
 const HOLDS = `${RETENTION}/hold-search.slow.test.ts`
 
 const KEEPS: Suits = ({ broker, faults }) =>
@@ -88,5 +92,74 @@ export const KEPT: Bug[] = bugSet('kept', { oracle: 'test' }, [
     edits: [
       ['packages/broker/src/service/storage/tier/kept-packs.ts', 'keptOffset < end', 'false'],
     ],
+  },
+  {
+    name: 'pending-letters-expire',
+    breaks: 'dead letters and abandoned transactions neither keep the log nor move',
+    oracle: 'broker',
+    from: 15_000,
+    seeds: 6,
+    suits: DELETES_OFTEN,
+    failure: /is lost|late commits deliver/,
+    edits: [
+      [
+        `${SERVICE}/producing/pending/pending-mover.ts`,
+        '!keepsUnconsumed(this.#context.settings)',
+        'true',
+      ],
+    ],
+  },
+  {
+    name: 'moved-half-not-found',
+    breaks: 'a commit that names the first position of a moved half message has no effect',
+    oracle: 'broker',
+    from: 15_000,
+    seeds: 6,
+    suits: DELETES_OFTEN,
+    failure: /is lost|late commits deliver/,
+    edits: [
+      [
+        `${TRANSACTIONS}/half-message.ts`,
+        'isMoved(copy) && firstOffsetOf(copy) === firstOffset',
+        'false',
+      ],
+    ],
+  },
+  {
+    name: 'half-and-its-copy-commit',
+    breaks: 'after a failover during a move, a half message and its copy are both committed',
+    test: [MOVES, 'a move that a failover cuts after 1 entries'],
+    edits: [
+      [`${TRANSACTIONS}/current-half.ts`, 'named.queueOffset >= ownFrom && !table', '!table'],
+      [
+        `${TRANSACTIONS}/half-message.ts`,
+        'isCopy(half) && message.bornTimestampMs === bornTimestampMs',
+        'false',
+      ],
+    ],
+  },
+  {
+    name: 'interrupted-move-not-completed',
+    breaks: 'after a failover, a dead letter is pending together with its copy',
+    test: [LETTERS, 'after a move that a failover cuts after 2 entries'],
+    edits: [[`${SERVICE}/consuming/admin/dead-letter-places.ts`, 'replaced.length > 0', 'false']],
+  },
+  {
+    name: 'discard-overtakes-move',
+    breaks: 'a dead letter that is discarded during its move comes back',
+    test: [LETTERS, 'DISCARD_DEAD_LETTERS during a move'],
+    edits: [[`${SERVICE}/common/context/exclusively.ts`, 'others === undefined', 'true']],
+  },
+  {
+    name: 'moved-letter-consumed-again',
+    breaks: 'a consumer of a dead-letter topic gets each moved copy',
+    test: [LETTERS, 'a consumer of the dead-letter topic gets each once'],
+    edits: [[`${SERVICE}/consuming/admin/dead-letter-moves.ts`, 'names.size === 0', 'true']],
+  },
+  {
+    name: 'unsent-checks-count',
+    breaks: 'the transactions of a producer that is down are abandoned',
+    test: [`${TRANSACTIONS}/check-back.test.ts`, 'check-backs that find no producer'],
+    edits: [[`${TRANSACTIONS}/check-back.ts`, 'if (isSent) this', 'if (true) this']],
   },
 ])

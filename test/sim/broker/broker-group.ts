@@ -21,6 +21,7 @@ import { GrayEpisode } from './gray/episode.ts'
 import { balanceGroupAddress, restartOneByOne } from './group-address.ts'
 import { History, QueueReader, Topic } from './history.ts'
 import { releaseHolders, SlowConsumer } from './kept-log.ts'
+import { KeptMessages, keptBytesOf } from './kept-messages.ts'
 import { KeyClients } from './keys/key-clients.ts'
 import { WINDOW } from './limits.ts'
 import type { NameServers } from './name-servers.ts'
@@ -51,7 +52,7 @@ const SILENCE_MS = 2_500
 const PAST_RETENTION_MS = 80 * 3_600_000
 /** Besides what snapshots and timer messages need. */
 const KEPT_SEGMENTS = 2
-/** Timer messages move once they are at most a quarter of what can be deleted. */
+/** Pending messages move once they are at most a quarter of what can be deleted. */
 const KEPT_PER_TIMER_BYTE = 4
 const TIMER_OVERHEAD_BYTES = 400
 /** A snapshot of the tables, and the distance to the next one. */
@@ -156,8 +157,11 @@ export class BrokerGroup implements Cluster {
     const producers = new Producers(this)
     const pulls = startPullConsumers(this)
     const others = [new PopConsumers(this), new OrderedConsumers(this), new LockingConsumers(this)]
-    const models = [operator, producers, ...pulls, ...others]
-    if (hasDefaultRetention(this.scenario)) new SlowConsumer(this)
+    const models: Model[] = [operator, producers, ...pulls, ...others]
+    if (hasDefaultRetention(this.scenario)) {
+      new SlowConsumer(this)
+      models.push(new KeptMessages(this))
+    }
     operator.start()
     await this.#endure(models, stalled)
     this.#checkReplicas(operator, pulls)
@@ -389,7 +393,8 @@ export class BrokerGroup implements Cluster {
           SNAPSHOTS_BYTES,
           snapshotBytesOf(store) * KEPT_PER_SNAPSHOT_BYTE,
         )
-        const keptBytes = snapshotsBytes + timerBytes * KEPT_PER_TIMER_BYTE
+        const letterBytes = hasDefaultRetention(this.scenario) ? keptBytesOf(store) : 0
+        const keptBytes = snapshotsBytes + (timerBytes + letterBytes) * KEPT_PER_TIMER_BYTE
         if (segments > KEPT_SEGMENTS + Math.ceil(keptBytes / settings.mappedFileSizeCommitLog)) {
           return `${name} keeps ${segments} expired segments`
         }

@@ -19,6 +19,7 @@ import { ensure } from '../failure.ts'
 import type { Environment, Model } from './environment.ts'
 import { EPOCH_MS } from './event-loop.ts'
 import { nameOf, QUEUE_IDS, type Sent, Topic } from './history.ts'
+import { hasDefaultRetention } from './retention-modes.ts'
 import { DELAY_LEVELS_MS, mayAbandon, pick } from './settings.ts'
 
 export const LITE_TOPICS: readonly string[] = ['a', 'b', 'c']
@@ -115,11 +116,10 @@ export class Producers implements Model {
       const isAbandoned = sent.alsoIn.includes(SystemTopic.TRANS_CHECK_MAX_TIME)
       // docs/concepts/delivery.md: "After 15 checks (`transactionCheckMax`) the message moves to
       // `TRANS_CHECK_MAX_TIME_TOPIC`"
-      // docs/operate/full-disk.md: "open transactions are abandoned or rolled back"
       if (isAbandoned && mayAbandon(scenario)) return undefined
       // docs/design/retention.md: "It deletes the segments anyway, and the transactions are rolled
       // back if it ever leads."
-      if (isDeleted && history.hasFilledDisk) return undefined
+      if (isDeleted && history.hasFilledDisk && !hasDefaultRetention(scenario)) return undefined
     }
     return kind === 'rollback' ? 'is never checked back' : 'never reaches its queue'
   }

@@ -183,13 +183,9 @@ export function pick<Value>(random: Random, values: readonly Value[]): Value {
   return values[randomBetween(random, 0, values.length)] as Value
 }
 
-/**
- * Whether a broker may abandon a transaction: after few checks, or before retention deletes its
- * half message. A failover can prevent that deletion.
- */
-export function mayAbandon({ broker, faults }: Scenario): boolean {
-  const { retention, lagBehindRetention, fullDisk } = faults
-  return broker.transactionCheckMax === 3 || retention + lagBehindRetention + fullDisk > 0
+/** Whether a broker may abandon a transaction, which it does only after its last check. */
+export function mayAbandon({ broker }: Scenario): boolean {
+  return broker.transactionCheckMax === 3
 }
 
 export function addressOf({ group }: Scenario, node: number): string {

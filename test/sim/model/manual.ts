@@ -66,5 +66,8 @@ export const Exemptions = {
     page: 'docs/reference/mqadmin.md',
     sentence: 'Delete a consumer group; with -c also its retry topic and dead-letter queue',
   },
-  deadLetterRetention: { page: DELIVERY, sentence: 'Dead letters expire like other messages' },
+  deadLetterRetention: {
+    page: 'docs/operate/dead-letters.md',
+    sentence: 'pending dead letters expire like other messages',
+  },
 } as const satisfies Record<string, Exemption>

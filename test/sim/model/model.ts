@@ -93,6 +93,8 @@ export class Model {
   readonly groups: Map<string, Group> = new Map()
   readonly messages: Map<string, Message> = new Map()
   logRetentionMs: number = 72 * HOUR_MS
+  /** The default: dead letters and open transactions outlive the retention period. */
+  keepsPending = false
   /** Settings of broker.conf that decide who can receive a message. */
   readonly settings = { autoCreateSubscriptionGroup: true, brokerPermission: 6 }
   readonly #passes: (group: string, tag: string) => boolean
@@ -271,7 +273,7 @@ export class Model {
       debt.state = 'waiting'
       debt.place = 'retry'
       debt.message.wasResent = true
-      if (!this.isOld(debt.message)) continue
+      if (this.keepsPending || !this.isOld(debt.message)) continue
       debt.exemptions.add(Exemptions.deadLetterRetention)
       debt.isDoubtful = true
     }

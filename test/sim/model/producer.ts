@@ -156,7 +156,10 @@ export class Producer {
   async #end({ site, message, half }: OpenTransaction, commits: boolean): Promise<void> {
     const request = endOf(message.name, commits, half)
     const dueMs = this.#cluster.loop.wallMs()
-    const { code } = await this.#client.ask(site.broker.address, request)
+    const { code, remark = '' } = await this.#client.ask(site.broker.address, request)
+    const isLost =
+      site.model.keepsPending && !message.isDeleted && remark.startsWith('Find prepared')
+    ensure(!isLost, `the open transaction of ${message.name} is lost`)
     message.isUnresolved = code !== ResponseCode.SUCCESS
     const isCommitted = code === ResponseCode.SUCCESS && commits
     if (isCommitted && site.model.topics.has(message.topic)) message.dueMs = dueMs

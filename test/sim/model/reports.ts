@@ -161,6 +161,11 @@ export class Reports {
       const named = nodes.filter((node) => finding.replicas?.includes(node.name))
       return named.length >= 2 && named.every(({ hasCrashed }) => hasCrashed)
     }
+    if (kind === 'transactionsWithoutProducer') {
+      return this.#sites.some(({ model }) =>
+        model.messages.values().some(({ dueMs }) => dueMs === Number.POSITIVE_INFINITY),
+      )
+    }
     if (kind === 'transactionsAbandoned') {
       return this.#sites.some(({ model }) =>
         model.messages.values().some((one) => one.isUnresolved),
@@ -196,7 +201,7 @@ function isWaiting({ state }: Debt): boolean {
 function pendingLetters({ site: { model }, group }: Backlog): Debt[] {
   if (!group.isExact || !model.groupConfigs.has(group.name)) return []
   return [...group.debts.values()].filter(
-    ({ state, message }) => state === 'dead' && !model.isOld(message),
+    ({ state, message }) => state === 'dead' && (model.keepsPending || !model.isOld(message)),
   )
 }
 

@@ -2,6 +2,7 @@
 
 import { decodeMessage, RequestCode, ResponseCode, type StoredMessage } from '@ringledger/protocol'
 import { firstOffsetOf } from '../../../packages/broker/src/service/common/messages/moved-messages.ts'
+import { keepsUnconsumed } from '../../../packages/settings/src/index.ts'
 import { ADMIN } from '../broker/settings.ts'
 import { showSettings } from '../broker/shown-settings.ts'
 import { Client } from '../clients/script-client.ts'
@@ -56,6 +57,7 @@ export class Site {
     for (const { settings } of this.broker.nodes) {
       showSettings(Object.assign(settings, changes))
       const { autoCreateSubscriptionGroup, brokerPermission } = settings
+      this.model.keepsPending = keepsUnconsumed(settings)
       Object.assign(this.model.settings, { autoCreateSubscriptionGroup, brokerPermission })
     }
   }

@@ -189,7 +189,6 @@ export class Deliveries implements Model {
     return this.#groups.every(({ history, scenario }, at) => {
       // docs/concepts/delivery.md: "After 15 checks (`transactionCheckMax`) the message moves to
       // `TRANS_CHECK_MAX_TIME_TOPIC`"
-      // docs/operate/full-disk.md: "open transactions are abandoned or rolled back"
       if (history.abandoned.has(name) && mayAbandon(scenario)) return false
       // docs/operate/history.md: "Pending delayed messages, open transactions and retries that are
       // not due yet must fit the local disk."

@@ -3,7 +3,7 @@
  * acknowledged message reaches every recipient unless a promotion or retention has lost it, and
  * that none arrives early or after a rollback.
  */
-import { parseOffsetMessageId, RequestCode, ResponseCode, SystemTopic } from '@ringledger/protocol'
+import { parseOffsetMessageId, RequestCode, ResponseCode } from '@ringledger/protocol'
 import { type Fields, SimClient } from '../../clients/client.ts'
 import { checkedHalfOf, endOf, halfOf, producerHeartbeat, sendOf } from '../../clients/producer.ts'
 import { ensure } from '../../failure.ts'
@@ -85,21 +85,11 @@ export class Orders implements Model {
     for (const { name, position } of this.acknowledged) {
       if (name.startsWith('rollback') || position < deletedBelow) continue
       for (const [recipient, consumed] of this.#consumed) {
-        if (consumed.has(name) || this.#isAbandoned(name)) continue
+        if (consumed.has(name)) continue
         return `${name} of ${brokerNameOf(this.#world.scenario)} never reaches ${recipient}`
       }
     }
     return undefined
-  }
-
-  /** Retention abandons a transaction first, and a failover can then prevent the deletion. */
-  #isAbandoned(name: string): boolean {
-    const { nodes, scenario } = this.#world
-    const index = nodes.find(({ isServing }) => isServing)?.store?.index
-    // docs/operate/full-disk.md: "open transactions are abandoned or rolled back"
-    if (!scenario.standby?.hasRetention || index === undefined) return false
-    const topic = SystemTopic.TRANS_CHECK_MAX_TIME
-    return index.query(topic, name, 1, 0, Number.MAX_SAFE_INTEGER).length > 0
   }
 
   /** It stays connected after its last send, for check-backs. */

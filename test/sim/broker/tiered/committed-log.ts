@@ -125,7 +125,7 @@ export class CommittedLog implements LogFollower {
     // docs/operate/dead-letters.md: "No consumer group receives the messages that were stored until
     // then."
     // docs/operate/history.md: "or `deleteTopic` | discards the history"
-    // docs/concepts/delivery.md: "You can resend or discard them"
+    // docs/concepts/delivery.md: "They are kept until you resend or discard them"
     if (isRemoved || this.discarded.has(`${message.topic} ${message.queueOffset}`)) return false
     // docs/operate/history.md: "The history begins with the next message."
     // docs/operate/history.md: "accept a permanent gap in the history of all topics that wait"

@@ -4,6 +4,7 @@
  * is written, so the next leader looks for those whose originals are still pending.
  */
 
+import { firstNotBefore } from '@ringledger/base'
 import type { MessageView } from '@ringledger/protocol'
 import {
   groupOfRetryOrDlqTopic,
@@ -14,6 +15,7 @@ import {
 import {
   hasMovedLetters,
   type OffsetRange,
+  removedRangesOf,
   retentionMs,
   type StateRecord,
   unionOf,
@@ -33,7 +35,7 @@ import {
   movedCopy,
 } from '../../common/messages/moved-messages.ts'
 import { encodeCopy } from '../../common/messages/put-message.ts'
-import { isRemovedAt, remainingIn } from '../../common/topics/removed-messages.ts'
+import { isRemovedAt } from '../../common/topics/removed-messages.ts'
 import { oldestUnconsumed } from '../backlog/consumer-lag.ts'
 import { readersOf } from '../backlog/sources.ts'
 import type { ConsumingContext } from '../context.ts'
@@ -83,10 +85,13 @@ export class DeadLetterMoves implements Movable {
       holder: { kind: 'deadLetters', group: groupOfRetryOrDlqTopic(topic) ?? '', topic },
       read(from, maxUnits, visit) {
         const config = context.topics.get(topic)
-        const range = config && remainingIn(queue, config).find(([, to]) => to > from)
-        if (range === undefined) return queue.maxOffset
-        const first = Math.max(from, range[0])
-        return queue.read(first, Math.min(maxUnits, range[1] - first), (...unit) => {
+        if (config === undefined) return queue.maxOffset
+        const removed = removedRangesOf(config.attributes).get(queue.queueId) ?? []
+        const first = Math.max(from, queue.minOffset)
+        const next = firstNotBefore(0, removed.length, (at) => removed[at]![1] <= first)
+        const [gapStart, gapEnd] = removed[next] ?? [Number.POSITIVE_INFINITY, 0]
+        if (gapStart <= first) return gapEnd
+        return queue.read(first, Math.min(maxUnits, gapStart - first), (...unit) => {
           visit(unit[0], unit[1], unit[2])
           return true
         })
