@@ -11,6 +11,7 @@ import { CALM } from './sets/calm.ts'
 import { CAPACITY } from './sets/capacity.ts'
 import { CLUSTER } from './sets/cluster.ts'
 import { CORE } from './sets/core.ts'
+import { DEFAULTS } from './sets/defaults.ts'
 import { DEPLOYMENTS } from './sets/deployments.ts'
 import { DERIVED } from './sets/derived.ts'
 import { DRAIN } from './sets/drain.ts'
@@ -63,6 +64,7 @@ export const BUGS: readonly Bug[] = [
   SHAPES,
   DEPLOYMENTS,
   QUEUES,
+  DEFAULTS,
   ACCESS,
   VALUES,
   CAPACITY,

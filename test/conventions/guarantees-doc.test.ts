@@ -32,9 +32,9 @@ test('every guarantee names a test that is there', () => {
 
 /** For each seed that a row cites: the suite that runs it, or undefined. */
 function suitesOfSeeds(row: string): (string | undefined)[] {
-  return [...row.matchAll(/`sim(:broker)?` seeds (\d+) to (\d+)/g)].flatMap(
-    ([, broker, first, last]) => {
-      const program = broker ? 'test/sim/broker/run.ts' : 'test/sim/run.ts'
+  return [...row.matchAll(/`sim(?::(broker|model))?` seeds (\d+) to (\d+)/g)].flatMap(
+    ([, folder, first, last]) => {
+      const program = folder ? `test/sim/${folder}/run.ts` : 'test/sim/run.ts'
       return Array.from({ length: last - first + 1 }, (_, at) => {
         const runs = (line: string): boolean => {
           const [, from, count] = /--from (\d+) --seeds (\d+)/.exec(line) ?? []

@@ -4,6 +4,7 @@
  */
 
 import { FIRST_GRAY_GROUPS_SEED, FIRST_MIXED_SEED, firstSeedOf } from './broker/features/table.ts'
+import { FIRST_DEFAULTS_SEED } from './model/defaults/generate.ts'
 import { FIRST_DEPLOYMENTS_SEED } from './model/deployments/generate.ts'
 import { FIRST_DERIVED_SEED } from './model/derived/generate.ts'
 import { FIRST_QUEUES_SEED } from './model/queues/generate.ts'
@@ -75,6 +76,7 @@ export const FAMILIES: readonly Family[] = [
   { ...familyFrom(FIRST_SHAPES_SEED, 'model-shapes'), script: 'sim:model' },
   { ...familyFrom(FIRST_DEPLOYMENTS_SEED, 'model-deployments'), script: 'sim:model' },
   { ...familyFrom(FIRST_QUEUES_SEED, 'model-queues'), script: 'sim:model' },
+  { ...familyFrom(FIRST_DEFAULTS_SEED, 'model-defaults'), script: 'sim:model' },
   familyFrom(firstSeedOf('gray'), 'broker-gray'),
   familyFrom(FIRST_GRAY_GROUPS_SEED, 'cluster-gray'),
   familyFrom(firstSeedOf('derived'), 'calm-derived'),

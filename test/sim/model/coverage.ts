@@ -3,6 +3,8 @@
  * named like one that only reads, or be excluded here with a reason.
  */
 import { readFileSync } from 'node:fs'
+import { FIRST_DEFAULTS_SEED } from './defaults/generate.ts'
+import { Situation } from './defaults/situations.ts'
 import { RECOVERIES } from './outages.ts'
 import { SITUATIONS } from './suspects.ts'
 
@@ -39,7 +41,10 @@ const EXCLUDED: Readonly<Record<string, string>> = {
 }
 
 /** `seen`: the names of the requests, commands and situations that sequences have had. */
-export function uncovered(seen: ReadonlySet<string>): string[] {
+export function uncovered(seen: ReadonlySet<string>, firstSeed = 1): string[] {
+  if (firstSeed >= FIRST_DEFAULTS_SEED) {
+    return Object.values(Situation).filter((name) => !seen.has(name))
+  }
   const excluded = new Set(Object.values(EXCLUDED).join(' ').split(' '))
   // Convention tests keep both pages equal to the product's tables.
   const requests = namesIn('requests', /^\| \d+ \| `(\w+)`/gm)

@@ -5,6 +5,7 @@
 
 import { type Random, randomBetween, seededRandom } from '@ringledger/base'
 import { firstSeedOf } from '../broker/features/table.ts'
+import { defaultsScriptOf, FIRST_DEFAULTS_SEED } from './defaults/generate.ts'
 import { withDeletions, withRunningDeletion } from './deletions.ts'
 import { deploymentsScriptOf, FIRST_DEPLOYMENTS_SEED } from './deployments/generate.ts'
 import { derivedScriptOf, FIRST_DERIVED_SEED } from './derived/generate.ts'
@@ -132,6 +133,7 @@ const KEY_STEPS: readonly string[] = [
 ]
 
 export function scriptOf(seed: number): string[] {
+  if (seed >= FIRST_DEFAULTS_SEED) return defaultsScriptOf(seed)
   if (seed >= FIRST_QUEUES_SEED) return queuesScriptOf(seed)
   if (seed >= FIRST_DEPLOYMENTS_SEED) return deploymentsScriptOf(seed)
   if (seed >= FIRST_SHAPES_SEED) return shapesScriptOf(seed)

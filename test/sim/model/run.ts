@@ -47,7 +47,9 @@ async function runSeeds(options: Options, bug: string, checksCoverage: boolean):
   }
   await runRanges(WORKER, bug, { ...options, rangeSeeds: 1, onReport })
   // It loads product code, which `--seed` must leave to the simulation's loader.
-  const missing = checksCoverage ? (await import('./coverage.ts')).uncovered(seen) : []
+  const missing = checksCoverage
+    ? (await import('./coverage.ts')).uncovered(seen, options.from)
+    : []
   for (const name of missing)
     console.log(`${name} is neither generated nor excluded in coverage.ts`)
   console.log(`${passed + failed} of ${options.seeds} sequences, ${failed} failed`)

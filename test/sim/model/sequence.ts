@@ -7,6 +7,8 @@ import { sendRequest } from '../requests.ts'
 import { Audit } from './audit.ts'
 import { shareSubscriptions } from './backlogs.ts'
 import { Cluster } from './cluster.ts'
+import { DefaultsSequence } from './defaults/sequence.ts'
+import { withDefaults } from './defaults/settings.ts'
 import { deleteRunning, dropTopic } from './deletions.ts'
 import { DeploymentsSequence } from './deployments/sequence.ts'
 import { DerivedSequence } from './derived/sequence.ts'
@@ -42,8 +44,8 @@ export async function runScript(
 ): Promise<string> {
   const [setup, ...steps] = lines.map((line) => new Step(line))
   const scenarios = scenariosOf(setup as Step)
-  const hasShapes = setup?.verb === 'shapes'
-  const cluster = new Cluster(hasShapes ? scenarios.map(forShapes) : scenarios, print)
+  const adapt = { shapes: forShapes, defaults: withDefaults }[setup?.verb as string]
+  const cluster = new Cluster(adapt ? scenarios.map(adapt) : scenarios, print)
   let failure = ''
   const onRejection = (error: unknown): void => {
     failure ||= error instanceof SimFailure ? error.message : `${(error as Error).stack ?? error}`
@@ -54,6 +56,7 @@ export async function runScript(
     derived: DerivedSequence,
     queues: QueuesSequence,
     deployments: DeploymentsSequence,
+    defaults: DefaultsSequence,
   }
   const Runner = others[setup?.verb as keyof typeof others] ?? Sequence
   await cluster.loop.run(() => new Runner(cluster, setup as Step).run(steps)).catch(onRejection)

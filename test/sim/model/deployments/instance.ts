@@ -3,6 +3,7 @@
  * except that a long poll does not end early again and again.
  */
 import { RequestCode, ResponseCode, retryTopicOf } from '@ringledger/protocol'
+import { GrpcCode } from '../../../../packages/grpc/src/rocketmq/status.ts'
 import { APPLICATION } from '../../broker/settings.ts'
 import type { Ask } from '../../clients/client.ts'
 import { type Call, GrpcConsumer } from '../../clients/grpc-consumer.ts'
@@ -13,8 +14,6 @@ import { Client } from '../../clients/script-client.ts'
 import { ensure } from '../../failure.ts'
 import type { Broker, Cluster } from '../cluster.ts'
 
-export const GROUP = 'G'
-export const TOPIC = 'T'
 export const QUEUES = 2
 const POLL_MS = 3_000
 const INVISIBLE_MS = 1_500
@@ -30,10 +29,16 @@ export interface Filter {
 
 export type Kind = 'push' | 'litePull' | 'pop' | 'proxy' | 'grpc'
 
+type Job = [name: string, acknowledge: () => Promise<unknown>, reject?: () => Promise<number>]
+
 export interface Application {
+  readonly group: string
+  readonly topics: readonly string[]
   readonly isOrdered: boolean
   /** A message's name begins with its tag. False: the handler fails. */
   handle(instance: Instance, name: string, mayFail: boolean): boolean
+  /** With it, a message that fails becomes a dead letter at once, if the client can ask for that. */
+  onDeadLetter?(name: string): void
   /** Whether the pull consumer has the queue. */
   owns(instance: Instance, topic: string, queueId: number): boolean
 }
@@ -72,7 +77,11 @@ export class Instance {
     for (const broker of cluster.brokers) {
       this.#returnsAt.set(broker, { requestsMs: 0, heartbeatMs: 0 })
       if (this.pulls) this.#startPulling(broker)
-      else this.#repeat(() => (kind === 'grpc' ? this.#receive(broker) : this.#pop(broker)))
+      for (const topic of this.pulls ? [] : application.topics) {
+        this.#repeat(() =>
+          kind === 'grpc' ? this.#receive(broker, topic) : this.#pop(broker, topic),
+        )
+      }
     }
   }
 
@@ -99,7 +108,7 @@ export class Instance {
   async stop(crashes: boolean): Promise<void> {
     const request = {
       code: RequestCode.UNREGISTER_CLIENT,
-      ext: { clientID: this.name, consumerGroup: GROUP },
+      ext: { clientID: this.name, consumerGroup: this.#application.group },
     }
     for (const broker of crashes ? [] : this.#cluster.brokers) {
       await (this.kind === 'grpc' ? this.#grpcAt(broker).terminate() : this.#askAt(broker)(request))
@@ -126,14 +135,14 @@ export class Instance {
     }
   }
 
-  #grpcAt(broker: Broker): GrpcConsumer {
+  #grpcAt(broker: Broker, topic = ''): GrpcConsumer {
     const call: Call = async (...values) => {
       const [method, request, response] = values
       if (!this.#reaches(broker)) return []
       const responses = await this.#client.call(broker.address, method, request, response)
       return this.isRunning ? responses : []
     }
-    return new GrpcConsumer(call, GROUP, TOPIC)
+    return new GrpcConsumer(call, this.#application.group, topic)
   }
 
   #notePoll(broker: Broker, filter: Filter, startMs: number, hasProgress: boolean): void {
@@ -146,8 +155,9 @@ export class Instance {
   async #heartbeat(broker: Broker): Promise<boolean> {
     if (this.#cluster.loop.nowMs < (this.#returnsAt.get(broker)?.heartbeatMs ?? 0)) return false
     const { filter } = this
-    const topics = [TOPIC, retryTopicOf(GROUP)]
-    const subscriber = { group: GROUP, topics, filter, subVersion: this.#subVersion }
+    const { group } = this.#application
+    const topics = [...this.#application.topics, retryTopicOf(group)]
+    const subscriber = { group, topics, filter, subVersion: this.#subVersion }
     const response = await this.#askAt(broker)(consumerHeartbeat(this.name, subscriber))
     if (response?.code !== ResponseCode.SUCCESS) return false
     if (filter === this.filter) this.servedAt.add(broker)
@@ -157,17 +167,20 @@ export class Instance {
   async #startPulling(broker: Broker): Promise<void> {
     const { loop } = this.#cluster
     while (this.isRunning && !(await this.#heartbeat(broker))) await loop.pass(PAUSE_MS)
-    for (let queueId = 0; queueId < QUEUES; queueId++) this.#keepPulling(broker, TOPIC, queueId)
-    this.#keepPulling(broker, retryTopicOf(GROUP), 0)
+    for (const topic of this.#application.topics) {
+      for (let queueId = 0; queueId < QUEUES; queueId++) this.#keepPulling(broker, topic, queueId)
+    }
+    this.#keepPulling(broker, retryTopicOf(this.#application.group), 0)
     for (; this.isRunning; await loop.pass(1_000)) await this.#heartbeat(broker)
   }
 
   #keepPulling(broker: Broker, topic: string, queueId: number): void {
-    const isRetry = topic !== TOPIC
+    const { group, onDeadLetter } = this.#application
+    const isRetry = topic === retryTopicOf(group)
     let { filter } = this
     const isNamed = this.kind === 'litePull' && !isRetry
     const queue = new PushQueue(topic, queueId, {
-      ...{ ask: this.#askAt(broker), group: GROUP, pollMs: POLL_MS, batchSize: 4 },
+      ...{ ask: this.#askAt(broker), group, pollMs: POLL_MS, batchSize: 4 },
       startsAt: isRetry ? 'min' : 'max',
       get filter() {
         return isNamed ? filter : undefined
@@ -177,7 +190,9 @@ export class Instance {
         // Java's and Go's clients apply the tags that they had when they sent the pull.
         if (!isRetry && filter.type === 'TAG' && !filter.tags.includes(name.charAt(0))) return true
         if (this.#application.handle(this, name, this.kind === 'push')) return true
-        return await queue.sendBack(message, 2)
+        const isSentBack = await queue.sendBack(message, onDeadLetter ? -1 : 2)
+        if (isSentBack) onDeadLetter?.(name)
+        return isSentBack
       },
     })
     this.#repeat(async () => {
@@ -196,11 +211,16 @@ export class Instance {
     })
   }
 
-  async #pop(broker: Broker): Promise<boolean> {
+  async #pop(broker: Broker, topic: string): Promise<boolean> {
     const { filter } = this
     const startMs = this.#cluster.loop.nowMs
     const { isServed, messages } = await pop(this.#askAt(broker), {
-      ...{ consumerGroup: GROUP, topic: TOPIC, exp: filter.expression, expType: filter.type },
+      ...{
+        consumerGroup: this.#application.group,
+        topic,
+        exp: filter.expression,
+        expType: filter.type,
+      },
       ...{ initMode: 1, maxMsgNums: 4, invisibleTime: INVISIBLE_MS, pollTime: POLL_MS },
       ...(this.kind === 'pop' && { clientId: this.name }),
       order: this.#application.isOrdered,
@@ -210,22 +230,26 @@ export class Instance {
     return isServed
   }
 
-  async #receive(broker: Broker): Promise<boolean> {
+  async #receive(broker: Broker, topic: string): Promise<boolean> {
     const { filter } = this
-    const [grpc, startMs] = [this.#grpcAt(broker), this.#cluster.loop.nowMs]
+    const [grpc, startMs] = [this.#grpcAt(broker, topic), this.#cluster.loop.nowMs]
     const { isServed, messages } = await grpc.receive({
       ...{ queue: broker.name, filter, batchSize: 4, invisibleMs: INVISIBLE_MS, pollMs: POLL_MS },
     })
     if (isServed) this.#notePoll(broker, filter, startMs, messages.length > 0)
-    await this.#work(messages.map((one) => [`${one.body}`, () => grpc.ack(one)]))
+    await this.#work(
+      messages.map((one) => [`${one.body}`, () => grpc.ack(one), () => grpc.deadLetter(one)]),
+    )
     return isServed
   }
 
   /** After a failure, it lets the rest of an ordered batch time out too. */
-  async #work(jobs: readonly [name: string, acknowledge: () => Promise<unknown>][]): Promise<void> {
-    for (const [name, acknowledge] of jobs) {
+  async #work(jobs: readonly Job[]): Promise<void> {
+    const { onDeadLetter } = this.#application
+    for (const [name, acknowledge, reject] of jobs) {
       if (!this.isRunning) return
       if (this.#application.handle(this, name, true)) await acknowledge()
+      else if (onDeadLetter && (await reject?.()) === GrpcCode.OK) onDeadLetter(name)
       else if (this.#application.isOrdered) return
     }
   }

@@ -13,19 +13,13 @@ import type { Broker, Cluster } from '../cluster.ts'
 import type { Step } from '../script.ts'
 import { Site } from '../site.ts'
 import { one } from '../templates.ts'
-import {
-  type Application,
-  type Filter,
-  GROUP,
-  Instance,
-  type Kind,
-  QUEUES,
-  TOPIC,
-} from './instance.ts'
+import { type Application, type Filter, Instance, type Kind, QUEUES } from './instance.ts'
 
+const GROUP = 'G'
+const TOPIC = 'T'
 const TAGS = ['A', 'A', 'B', 'B', 'C', 'D']
 const KEYS = 4
-const FILTERS: Readonly<Record<string, Filter>> = {
+export const FILTERS: Readonly<Record<string, Filter>> = {
   A: { expression: 'A', type: 'TAG', tags: 'A' },
   B: { expression: 'B', type: 'TAG', tags: 'B' },
   AB: { expression: 'A || B', type: 'TAG', tags: 'AB' },
@@ -54,6 +48,8 @@ interface Message {
 }
 
 export class DeploymentsSequence implements Application {
+  readonly group: string = GROUP
+  readonly topics: readonly string[] = [TOPIC]
   readonly isOrdered: boolean
   readonly #cluster: Cluster
   readonly #setup: Step
