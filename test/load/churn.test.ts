@@ -216,6 +216,8 @@ function churn(broker, kinds, round) {
 
 function letTimePass(broker) {
   for (let step = 0; step < 8; step++) broker.advance(GROUP_EXPIRY_MS / 4)
+  // As retention does when it has passed them. The fake log has no segments that could expire.
+  broker.store.state.deletions.forgetBelow(broker.port.endPosition)
   // What the fakes have recorded.
   broker.frames()
   for (const list of [
