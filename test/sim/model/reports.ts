@@ -15,6 +15,13 @@ import type { Site } from './site.ts'
 
 /** "A consumer group's oldest unconsumed message is at least 10 min old". */
 const BEHIND_MS = 10 * 60_000
+/** By the holder of the log: the finding that needs the same messages to exist. */
+const HOLDER_KINDS = {
+  consumerGroup: 'groupBehind',
+  deadLetters: 'deadLetters',
+  abandonedTransactions: 'transactionsAbandoned',
+  openTransactions: 'transactionsWithoutProducer',
+}
 const BACKLOG_KINDS = ['nobodyConsumes', 'groupBehind', 'messagesStranded', 'messagesExpireSoon']
 
 /**
@@ -137,7 +144,8 @@ export class Reports {
   }
 
   #hasCause(finding: Finding, backlogs: readonly Backlog[]): boolean {
-    const { kind, topic, group: name = '' } = finding
+    const { topic, group: name = '' } = finding
+    const kind = finding.kind === 'logKept' ? HOLDER_KINDS[finding.cause] : finding.kind
     if (
       ['topicsDiffer', 'consumerGroupsDiffer', 'quotasDiffer'].includes(kind) &&
       (topic || name)

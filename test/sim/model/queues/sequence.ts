@@ -310,7 +310,7 @@ export class QueuesSequence {
       for (const { kind, problem } of own) {
         const isDenial = kind === 'consumerRejected' && this.#cluster.hasUsers
         const isExpiry = /^messagesExpire/.test(kind) && this.#hasAged
-        const isLate = kind === 'groupBehind' && old.length > 0
+        const isLate = ['groupBehind', 'logKept'].includes(kind) && old.length > 0
         ensure(isDenial || isExpiry || isLate, `doctor raises a false alarm: ${problem}`)
       }
       const late = old.find(
