@@ -92,6 +92,8 @@ export class Model {
   readonly groupConfigs: Map<string, GroupConfig> = new Map()
   readonly groups: Map<string, Group> = new Map()
   readonly messages: Map<string, Message> = new Map()
+  /** By consumer group that an operator has created: "the end of the queue is where it was" then. */
+  readonly createdMs: Map<string, number> = new Map()
   logRetentionMs: number = 72 * HOUR_MS
   /** The default: dead letters and open transactions outlive the retention period. */
   keepsPending = false
@@ -204,7 +206,7 @@ export class Model {
       const { message } = debt
       if (message.topic !== topic || message.isDeleted) continue
 
-      const isBefore = mayStartAtEnd && message.dueMs <= this.#nowMs
+      const isBefore = mayStartAtEnd && message.dueMs <= (this.createdMs.get(name) ?? this.#nowMs)
       if (isBefore) debt.exemptions.add(Exemptions.startOffset)
       debt.isDoubtful = isBefore || mayHaveLeft(message)
     }
@@ -366,6 +368,7 @@ export class Model {
   deleteGroup(name: string, keepsOffsets: boolean): void {
     const group = this.groups.get(name)
     this.groupConfigs.delete(name)
+    this.createdMs.delete(name)
     this.topics.delete(`%RETRY%${name}`)
     if (!keepsOffsets) this.groups.delete(name)
     if (!keepsOffsets || group === undefined) return

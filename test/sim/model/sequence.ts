@@ -117,7 +117,11 @@ class Sequence {
     if (setsRetries || step.verb === 'unblock') {
       for (const { model } of this.#sites) model.excuseDeadLetters(step.flag('-g') ?? step.word(0))
     }
+    const group = step.word(0).startsWith('updateSubGroup') ? step.flag('-g') : undefined
+    const hasGroup = ({ broker }: Site): boolean => broker.leader.store.state.groups.has(group)
+    const without = group === undefined ? [] : this.#sites.filter((site) => !hasGroup(site))
     await this.#perform(step)
+    for (const { model } of without.filter(hasGroup)) model.createdMs.set(group, loop.wallMs())
     shareSubscriptions(this.#sites)
     const wasCalm = !['failover', 'restart', 'age', 'fillDisk'].includes(step.verb)
     for (const { model } of this.#sites) model.advance(loop.wallMs(), wasCalm)
