@@ -40,7 +40,7 @@ A filter's cost for a message is linear too, except that each \`CONTAINS\` reads
 | SQL92 filter | 131,072 characters; 2,000 operators and parentheses |
 | nesting in a filter | 99 levels of parentheses, \`NOT\` and signs |
 | tag expression | 1,000 tags |
-| remoting frame | 16 MiB |
+| remoting frame | 16 MiB, of which 1 MiB for the header |
 | JSON in fastjson's dialect | 200 levels; 400 characters per number; no object key in a key |
 | batch acknowledgement | 10,000 entries, or 1,024 with gRPC |
 | broker registration | 200,000 topics; 64 MiB after decompression |

@@ -10,7 +10,7 @@ import {
   LogRateLimiter,
 } from '@ringledger/base'
 import type { SendMeters } from '@ringledger/hot-path'
-import type { MemoryBudget } from '@ringledger/network'
+import { isEncodable, type MemoryBudget } from '@ringledger/network'
 import {
   decodeCommand,
   encodeCommand,
@@ -343,11 +343,11 @@ function createResponder(
     }
     if (response.isMisdirected && ticket.frame !== undefined) {
       const send = decodeCommand(ticket.frame)
-      port.returnSend(
-        ticket.connectionId,
-        encodeCommand({ ...send, flag: send.flag | RETURNED_FLAG }),
-      )
-      return
+      if (isEncodable(send, ticket.frame)) {
+        const returned = encodeCommand({ ...send, flag: send.flag | RETURNED_FLAG })
+        port.returnSend(ticket.connectionId, returned)
+        return
+      }
     }
     if (response.code === SYSTEM_BUSY) stats.add(StatName.BUSY_ANSWERS, WHOLE_BROKER, 1)
     if (ticket.topic !== undefined && isFailure(response.code)) {

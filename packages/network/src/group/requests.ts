@@ -6,8 +6,8 @@ import {
   type RemotingCommand,
 } from '@ringledger/protocol'
 
-/** JSON's escapes make a header at most seven times as long, and 16 MiB fit. */
-const ALWAYS_FITTING_BYTES = 1024 * 1024
+/** JSON's escapes make a header at most seven times as long, and 1 MiB fits. */
+const ALWAYS_FITTING_BYTES = 128 * 1024
 const LONGEST_NUMBER = -(2 ** 31)
 
 /** Whether the frame can be encoded again with another opaque and flag. */

@@ -134,6 +134,19 @@ test('malformed headers are corrupt', () => {
   for (const header of bad) assert.throws(() => decodeCommand(jsonFrame(header)), CORRUPT, header)
 })
 
+test('a header above 1 MiB is neither parsed nor written, in either form', (t) => {
+  const withValue = (length) => ({ code: 1, opaque: 1, ext: { a: 'b'.repeat(length) } })
+  for (const encode of [encodeCommand, encodeBinaryCommand]) {
+    const room = 1024 * 1024 - (encode(withValue(1)).length - 9)
+    assert.equal(decodeCommand(encode(withValue(room))).ext.a?.length, room)
+    const code = encode === encodeCommand ? 'TOO_LARGE' : 'CORRUPT'
+    assert.throws(() => decodeCommand(encode(withValue(room + 1))), { code })
+  }
+  const { mock } = t.mock.method(JSON, 'parse')
+  assert.throws(() => decodeCommand(jsonFrame('{}'.padEnd(1024 * 1024 + 1))), /limit is 1048576/)
+  assert.equal(mock.callCount(), 0)
+})
+
 test('lengths that do not fit the frame are corrupt', () => {
   const frame = jsonFrame('{"code":1}')
   assert.throws(() => decodeCommand(frame.subarray(0, 5)), CORRUPT)

@@ -19,7 +19,12 @@ export const ONEWAY_FLAG = 2
  */
 export const REPEATED_FLAG = 2048
 
-const MAX_HEADER_BYTES = 0xff_ffff
+/**
+ * A header is parsed before its signature is checked. The longest that a client needs has an SQL92
+ * filter of 128 KiB, or 32 KiB of properties. The limit also holds for encoding, so that a
+ * forwarded request cannot close a connection that clients share.
+ */
+const MAX_HEADER_BYTES = 1024 * 1024
 const EMPTY = Buffer.alloc(0)
 
 function corrupt(reason: string): never {
@@ -100,6 +105,9 @@ export function decodeCommand(frame: Buffer): RemotingCommand {
   }
   const headerEnd = FRAME_HEADER_AT + frameHeaderBytes(frame, 0)
   if (headerEnd > frame.length) corrupt('it is longer than the frame')
+  if (headerEnd - FRAME_HEADER_AT > MAX_HEADER_BYTES) {
+    corrupt(`it has ${headerEnd - FRAME_HEADER_AT} bytes, and the limit is ${MAX_HEADER_BYTES}`)
+  }
   const type = frame[4]
   const body = frame.subarray(headerEnd)
   if (type === SerializeType.JSON) return decodeJsonFrame(frame, headerEnd, body)
@@ -128,7 +136,7 @@ function extText(ext: NonNullable<CommandInit['ext']>): string {
   return text === '' ? '' : `${text}}`
 }
 
-/** Encodes a whole frame with a JSON header. Throws `TOO_LARGE` for a header of 16 MiB. */
+/** Encodes a whole frame with a JSON header. Throws `TOO_LARGE` for a header above 1 MiB. */
 export function encodeCommand(command: CommandInit): Buffer {
   const header = Buffer.from(headerText(command))
   const body = command.body ?? EMPTY

@@ -183,7 +183,7 @@ test('a header that is too long as JSON costs only its connection, and a long on
     ['a', true],
   ]) {
     const world = relay()
-    const ext = { i: letter.repeat(3 * 1024 * 1024) }
+    const ext = { i: letter.repeat(512 * 1024) }
     const request = { code: Code.SEND_MESSAGE_V2, opaque: 1, flag: ONEWAY_FLAG, ext }
     world.client.arrive(encodeBinaryCommand(request))
     world.accept?.()
