@@ -67,7 +67,10 @@ describe('captured requests', () => {
     const actual = await replay(name)
     assert.deepEqual(json(actual.body), json(captured(name).body))
     assert.equal(actual.body.includes(' '), false, 'the body has no blanks')
-    assert.doesNotThrow(() => JSON.parse(actual.body.toString()), 'the body is standard JSON')
+    const hasBareIds = (body: Buffer): boolean => /"brokerAddrs":\{\d/.test(`${body}`)
+    const isBare = name.includes('-105-') && hasBareIds(captured(name).body)
+    assert.equal(hasBareIds(actual.body), isBare, 'the ids of a route are written as by Apache')
+    if (!isBare) assert.doesNotThrow(() => JSON.parse(`${actual.body}`), 'it is standard JSON')
   }
 
   async function register(topics: string[], dataVersion: object): Promise<void> {

@@ -1,7 +1,6 @@
 /**
  * Builds responses from the route tables: TopicRouteData, ClusterInfo and the topic lists. Their
- * format is fixed: one line of JSON without whitespace (the Go client splits the text of
- * `brokerAddrs`), ids always as quoted keys, properties in alphabetical order.
+ * properties are in alphabetical order, as Apache writes them.
  */
 import {
   type BrokerData,
@@ -14,11 +13,6 @@ import {
 } from '@ringledger/protocol'
 import { type BrokerEntry, MASTER_ID, type Routes, smallestId } from './routes.ts'
 
-/** The JSON that a client can read. For `standard` every non-ASCII character is escaped. */
-export type JsonDialect = 'standard' | 'fastjson'
-
-/** Clients from this version on (4.9.4) read routes as standard JSON. */
-const STANDARD_JSON_VERSION = 401
 const ACTING_MASTER_EXEMPT_PREFIX = 'rmq_sys_SYNC_BROKER_MEMBER_'
 
 export interface RouteOptions {
@@ -225,18 +219,6 @@ export function topicsByFlag(routes: Routes, passes: (topicSysFlag: number) => b
   return { topicList }
 }
 
-/**
- * The JSON dialect for a client's route, by its version or its explicit request for standard JSON.
- */
-export function dialectOf(version: number, standardJsonOnly: boolean): JsonDialect {
-  return standardJsonOnly || version >= STANDARD_JSON_VERSION ? 'standard' : 'fastjson'
-}
-
-export function jsonBody(value: object, dialect: JsonDialect = 'fastjson'): Buffer {
-  const text = JSON.stringify(value)
-  if (dialect === 'fastjson') return Buffer.from(text)
-  const escaped = text.replace(/[\u007f-\uffff]/g, (character) => {
-    return `\\u${character.charCodeAt(0).toString(16).padStart(4, '0').toUpperCase()}`
-  })
-  return Buffer.from(escaped, 'latin1')
+export function jsonBody(value: object): Buffer {
+  return Buffer.from(JSON.stringify(value))
 }

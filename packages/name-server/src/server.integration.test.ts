@@ -6,7 +6,12 @@ import { join } from 'node:path'
 import { describe, it, type TestContext } from 'node:test'
 import { crc32, deflateSync } from 'node:zlib'
 import { FakeClock, InjectedDefect, LedgerError } from '@ringledger/base'
-import { encodeCommand, ONEWAY_FLAG, type RemotingCommand } from '@ringledger/protocol'
+import {
+  encodeCommand,
+  ONEWAY_FLAG,
+  parseJsonBody,
+  type RemotingCommand,
+} from '@ringledger/protocol'
 import { KvConfig } from './kv.ts'
 import type { Log } from './log.ts'
 import { RawClient } from './raw-client-fake.ts'
@@ -196,7 +201,7 @@ describe('registration over the wire', () => {
     await register(client, jsonBody(['A', 'B']), { clusterName: 'Köln' })
     const route = async (version: number) => {
       const response = await client.request({ code: 105, ext: { topic: 'A' }, version })
-      assert.equal(JSON.parse(response.body.toString()).brokerDatas[0].cluster, 'Köln')
+      assert.equal(parseJsonBody(response.body).brokerDatas[0].cluster, 'Köln')
       return response.body.toString()
     }
     assert.match(await route(493), /K\\u00F6ln/)

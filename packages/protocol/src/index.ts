@@ -83,6 +83,7 @@ export {
 } from './remoting/request-table.ts'
 export * from './remoting/response.ts'
 export * from './remoting/retry-backoff.ts'
+export { routeBody } from './remoting/route-body.ts'
 export * from './remoting/signature.ts'
 export * from './remoting/sqs-queues.ts'
 export * from './status/awaited-replicas.ts'

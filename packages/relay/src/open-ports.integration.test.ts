@@ -125,6 +125,18 @@ function foreignAt({ groups }) {
   return eventually(find, { what: 'a foreign replica' })
 }
 
+test('a route has ids without quotes for clients before 4.9.4, as from Apache', async (t) => {
+  const servers = await nameServer(t, await leader(t, 'a', 'id'))
+  const { own, ask, start, routes } = await hostFor(t)
+  await start([servers])
+  await routes()
+  const text = async (more) => `${(await ask(own, { ...ROUTE, ...more })).body}`
+  assert.match(await text({ version: 400 }), /"brokerAddrs":\{0:"[^"]+",2:"/)
+  assert.match(await text({ version: 401 }), /"brokerAddrs":\{"0":/)
+  const ext = { ...ROUTE.ext, acceptStandardJsonOnly: true }
+  assert.match(await text({ version: 317, ext }), /"brokerAddrs":\{"0":/)
+})
+
 test('each broker group gets a port, which a restart and a successor keep', async (t) => {
   // The first two want the same port.
   const names = ['broker-0', 'broker-14', 'late']

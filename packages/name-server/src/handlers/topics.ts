@@ -12,6 +12,7 @@ import {
   parseJsonBody,
   ResponseCode,
   requireExt,
+  routeBody,
   TopicSysFlag,
   textMember,
 } from '@ringledger/protocol'
@@ -22,7 +23,6 @@ import { readQueues, type TopicQueues } from '../registration.ts'
 import {
   allTopics,
   clusterInfo,
-  dialectOf,
   jsonBody,
   routeOf,
   systemTopics,
@@ -61,8 +61,7 @@ export const routeByTopic: Handler = (request, context) => {
     const remark = `No topic route info in name server for the topic: ${shown}`
     return { code: ResponseCode.TOPIC_NOT_EXIST, remark, ...absent }
   }
-  const dialect = dialectOf(request.version, extBool(request.ext, 'acceptStandardJsonOnly', false))
-  return { code: ResponseCode.SUCCESS, body: jsonBody(route, dialect), ...absent }
+  return { code: ResponseCode.SUCCESS, body: routeBody(route, request), ...absent }
 }
 
 /** For the broker group `asking`, which maps keys to the queues of all broker groups. */

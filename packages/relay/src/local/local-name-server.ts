@@ -21,6 +21,7 @@ import {
   RequestCode,
   ResponseCode,
   requestName,
+  routeBody,
   type TopicRouteData,
 } from '@ringledger/protocol'
 import { RequestRelay } from '../connections/request-relay.ts'
@@ -91,7 +92,9 @@ export class LocalNameServer {
         (code === RequestCode.GET_ROUTEINFO_BY_TOPIC && ext.asRegistered !== 'true') ||
         (code === RequestCode.GET_BROKER_CLUSTER_INFO && language === 'JAVA')
       if (!isRouted || reply.code !== ResponseCode.SUCCESS) return { ...reply, body: response.body }
-      return { ...reply, body: await this.#rerouted(response.body) }
+      const table = await this.#rerouted(response.body)
+      const isRoute = code === RequestCode.GET_ROUTEINFO_BY_TOPIC
+      return { ...reply, body: isRoute ? routeBody(table, { version, ext }) : jsonBody(table) }
     } catch (error) {
       // After this code, unlike TOPIC_NOT_EXIST, every client keeps the route that it has.
       const remark = `local relay: ${(error as Error).message}`
@@ -100,7 +103,7 @@ export class LocalNameServer {
     }
   }
 
-  async #rerouted(body: Buffer): Promise<Buffer> {
+  async #rerouted(body: Buffer): Promise<object> {
     const table = parseJsonBody(body) as Partial<TopicRouteData & ClusterInfo>
     const brokers = table.brokerDatas ?? Object.values(table.brokerAddrTable ?? {})
     const hasAlternative = brokers.some(({ brokerAddrs }) => brokerAddrs[0] !== undefined)
@@ -109,7 +112,7 @@ export class LocalNameServer {
         broker.brokerAddrs = await this.#addressesOf(broker, hasAlternative)
       }),
     )
-    return jsonBody(table)
+    return table
   }
 
   async #addressesOf(broker: BrokerData, hasAlternative: boolean): Promise<Addresses> {
