@@ -51,6 +51,9 @@ import { lockStore } from './lock.ts'
 import type { Reclaimer } from './reclaimer.ts'
 import { syncOrFail } from './whole-files.ts'
 
+/** NFS and FUSE rename a file that is deleted while it is open, and a crash leaves it behind. */
+const DELETED_WHILE_OPEN = /^\.(nfs|fuse_hidden)[\da-f]+$/i
+
 const OPEN_FLAGS: Record<OpenMode, string | number> = {
   [OpenMode.READ]: 'r',
   [OpenMode.READ_BLOCKS]: constants.O_RDONLY | UNCACHED_FLAG,
@@ -291,7 +294,9 @@ export class NodeDisk implements Disk {
 
   list(directory: string): string[] {
     if (!existsSync(directory)) return []
-    return attempt('list', directory, () => readdirSync(directory).sort())
+    return attempt('list', directory, () => readdirSync(directory))
+      .filter((name) => !DELETED_WHILE_OPEN.test(name))
+      .sort()
   }
 
   listDirectories(directory: string): string[] {

@@ -118,6 +118,12 @@ const FileSystem = { ext4: 0xef53, NFS: 0x6969, virtiofs: 0x6573_5546 }
 function pretendHost(t, type: number, uptimeMs: number): void {
   t.mock.timers.enable({ apis: ['Date'], now: Date.now() })
   t.mock.method(fs, 'statfsSync', () => ({ type }))
+  // The file system has the pretended clock too.
+  const { statSync } = fs
+  t.mock.method(fs, 'statSync', (path, options) => {
+    const found = statSync(path, options)
+    return found && { ...found, ctimeMs: path.endsWith('.clock') ? Date.now() : found.mtimeMs }
+  })
   t.mock.method(os, 'uptime', () => uptimeMs / 1000)
   syncBuiltinESMExports()
   t.after(() => {
@@ -178,6 +184,30 @@ test('a running holder whose clock is ahead keeps its lock', async (t) => {
   )
   rejected(path, /another host/)
 })
+
+for (const [name, holderBehindMs, ownAheadMs] of [
+  ["the holder's clock is behind", 30_000, 0],
+  ["the other host's clock is ahead", 0, 30_000],
+] as const) {
+  test(`a running holder keeps its lock if ${name}`, async (t) => {
+    const path = await lockPath(t)
+    t.mock.method(os, 'uptime', () => 3_600)
+    syncBuiltinESMExports()
+    t.after(() => {
+      t.mock.restoreAll()
+      syncBuiltinESMExports()
+    })
+    await leaveForeignLock(path, holderBehindMs, OTHER_BOOT)
+    const refreshed = new Date(Date.now() - holderBehindMs + 5_000)
+    t.mock.timers.enable({ apis: ['Date'], now: Date.now() + ownAheadMs })
+    await waitForHolder(
+      path,
+      () => {},
+      () => utimes(path, refreshed, refreshed),
+    )
+    rejected(path, /another host/)
+  })
+}
 
 test('a holder notices that its lock was taken by another process', async (t) => {
   const path = await lockPath(t)

@@ -178,12 +178,28 @@ function unseenHolder(path: string, text = readIfPossible(path)): UnseenHolder |
   const isOfThisBoot = holder?.bootId === self.bootId
   if (holder === undefined || (isOfThisBoot && holder.namespace === self.namespace))
     return undefined
-  const refreshedMs = statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0
+  const { mtimeMs: refreshedMs = 0, ctimeMs = 0 } = statSync(path, { throwIfNoEntry: false }) ?? {}
   const name = isOfThisBoot
     ? 'a process in another container'
     : 'a process on another host, in a sandbox, or from before a reboot'
-  const isGone = !isOfThisBoot && precedesReboot(path, refreshedMs)
-  return { name, text, refreshedMs, leftMs: isGone ? 0 : SILENCE_MS - (Date.now() - refreshedMs) }
+  if (!isOfThisBoot && precedesReboot(path, refreshedMs))
+    return { name, text, refreshedMs, leftMs: 0 }
+  const silentMs = isOfThisBoot ? Date.now() - refreshedMs : fileSystemMs(path) - ctimeMs
+  return { name, text, refreshedMs, leftMs: SILENCE_MS - silentMs }
+}
+
+/**
+ * The time of the file system, such as that of an NFS server. It also sets a file's ctime at each
+ * refresh, so it is the one clock that two hosts share.
+ */
+function fileSystemMs(path: string): number {
+  const probe = `${path}.${process.pid}.${process.hrtime.bigint()}.clock`
+  withDescriptor(() => writeFileSync(probe, ''))
+  try {
+    return statSync(probe).ctimeMs
+  } finally {
+    unlinkSync(probe)
+  }
 }
 
 /**
