@@ -198,6 +198,16 @@ test('a member finds itself by its address, which clients then get, or by its ho
   assert.equal(named.brokerIP1, '10.1.2.3')
 })
 
+test('a member finds itself by a DNS name, but resolves none if its own name is listed', () => {
+  const file = 'dLegerPeers=n0-mq1.example:40911;n1-mq2.example:40911;n2-mq3.example:40911'
+  const lookUp = (name) =>
+    ({ 'mq1.example': ['10.9.9.1'], 'mq2.example': ['10.9.9.2'] })[name] ?? []
+  const { settings } = read(file, { lookUp })
+  assert.deepEqual([settings.dLegerSelfId, settings.brokerIP1], ['n1', 'mq2.example'])
+  assert.throws(() => read(file, { lookUp: () => ['10.9.9.2'] }), /set dLegerSelfId/)
+  assert.equal(read(file, { hostName: 'mq3', lookUp: assert.fail }).settings.dLegerSelfId, 'n2')
+})
+
 test('what an operator should think about is a warning', () => {
   const loopback = `${GROUP.replaceAll('n2-127.0.0.1', 'n2-10.0.0.9')}brokerIP1=127.0.0.1`
   assert.match(read(loopback).warnings[0]!, /:13: brokerIP1=127.0.0.1: clients on other hosts/)

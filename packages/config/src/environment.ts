@@ -7,6 +7,7 @@ import {
   networkInterfaces,
   totalmem,
 } from 'node:os'
+import { lookUp } from './look-up.ts'
 
 const LINK_LOCAL = /^(169\.254\.|fe[89ab][\da-f]:)/i
 
@@ -18,6 +19,8 @@ export interface ConfigEnvironment {
   readonly address: string
   /** All addresses of this machine, with those that only it can reach. */
   readonly addresses: readonly string[]
+  /** The addresses of a host name. Absent: no name is resolved. */
+  readonly lookUp?: (name: string) => readonly string[]
   readonly cores: number
   /** Of the host, or the limit of the process's cgroup if that is lower. */
   readonly memoryBytes: number
@@ -32,6 +35,7 @@ export function systemEnvironment(): ConfigEnvironment {
     hostName: hostname(),
     address: firstAddress(),
     addresses: allInterfaces().map(({ address }) => address),
+    lookUp,
     cores: availableParallelism(),
     memoryBytes: Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY),
   }

@@ -5,7 +5,7 @@ import { createServer } from 'node:net'
 import { type TestContext, test } from 'node:test'
 import { TLSSocket } from 'node:tls'
 import { TestCa } from '../../network/src/tls/certificates-fake.ts'
-import { Connection } from './connection.ts'
+import { Connection, identityCheck } from './connection.ts'
 
 /** Sends a request to a TLS server that resets the connection when the request arrives. */
 async function requestAcrossReset(t: TestContext, tlsOf: (ca: Buffer) => object) {
@@ -21,6 +21,7 @@ async function requestAcrossReset(t: TestContext, tlsOf: (ca: Buffer) => object)
   await once(server, 'listening')
   const connection = new Connection(`127.0.0.1:${server.address().port}`, {
     options: { nameServers: '', tls: tlsOf(readFileSync(ca.certPath)) },
+    nameServers: [],
     probe: () => ({ code: 0 }),
     onRequest() {},
   })
@@ -39,4 +40,14 @@ for (const [name, tlsOf] of Object.entries({
 test('a rejected certificate is an error of the configuration', async (t) => {
   const request = requestAcrossReset(t, () => ({}))
   await assert.rejects(request, { code: 'BAD_CONFIG', message: /certificate/ })
+})
+
+test("a broker's address is accepted with the certificate of a name server's name, and no other", () => {
+  const check = identityCheck(['mq1.example:9876', '10.0.0.9:9876'])
+  const isAccepted = (host, subjectaltname) => !check(host, { subject: {}, subjectaltname })
+  assert.ok(isAccepted('10.0.0.1', 'IP Address:10.0.0.1'))
+  assert.ok(isAccepted('10.0.0.1', 'DNS:mq1.example'))
+  assert.ok(!isAccepted('10.0.0.1', 'DNS:other.example'))
+  assert.ok(!isAccepted('10.0.0.1', 'IP Address:10.0.0.9'))
+  assert.ok(!isAccepted('other.example', 'DNS:mq1.example'))
 })

@@ -5,7 +5,12 @@
  */
 import { connect as connectTcp, isIP, type Socket } from 'node:net'
 import { clearInterval, setImmediate, setInterval } from 'node:timers'
-import { connect as connectTls, type TLSSocket } from 'node:tls'
+import {
+  checkServerIdentity,
+  connect as connectTls,
+  type PeerCertificate,
+  type TLSSocket,
+} from 'node:tls'
 import { parseReportedAddress } from '@ringledger/base'
 import {
   type CommandInit,
@@ -24,6 +29,7 @@ export type Request = Pick<CommandInit, 'code' | 'ext' | 'body'>
 
 export interface ConnectionOwner {
   readonly options: ClientOptions
+  readonly nameServers: readonly string[]
   /** A request that a broker answers at once. */
   probe(): Request
   onRequest(request: RemotingCommand, connection: Connection): void
@@ -66,8 +72,9 @@ export class Connection {
     if (typeof target === 'string') throw new MessagingError('CORRUPT', `${address} ${target}`)
     const { tls } = owner.options
     const name = isIP(target.host) === 0 && { servername: target.host }
+    const identity = { checkServerIdentity: identityCheck(owner.nameServers) }
     const socket = tls
-      ? connectTls({ ...name, ...(tls !== true && tls), ...target })
+      ? connectTls({ ...name, ...identity, ...(tls !== true && tls), ...target })
       : connectTcp(target)
     this.#socket = socket.setNoDelay(true)
     socket.on('data', (chunk: Buffer) => this.#onData(chunk))
@@ -165,5 +172,27 @@ export class Connection {
       this.#pending.get(command.opaque)?.resolve(command)
       this.#pending.delete(command.opaque)
     } else this.#owner.onRequest(command, this)
+  }
+}
+
+/**
+ * Routes have only addresses, and the servers' certificate may have only names. Whoever has that of
+ * a name server could also send this client anywhere, so it is valid for a broker too.
+ */
+export function identityCheck(
+  nameServers: readonly string[],
+): (host: string, certificate: PeerCertificate) => Error | undefined {
+  return (host, certificate) => {
+    const problem = checkServerIdentity(host, certificate)
+    if (problem === undefined || isIP(host) === 0) return problem
+    const isOfNameServer = nameServers
+      .map((address) => parseReportedAddress(address))
+      .some(
+        (one) =>
+          typeof one !== 'string' &&
+          isIP(one.host) === 0 &&
+          !checkServerIdentity(one.host, certificate),
+      )
+    return isOfNameServer ? undefined : problem
   }
 }

@@ -25,7 +25,7 @@ export class Servers implements ConnectionOwner {
   readonly producerGroups: Set<string> = new Set()
   onRequest: ConnectionOwner['onRequest'] = () => {}
   readonly #clientId = `${process.pid}@${randomUUID()}`
-  readonly #nameServers: readonly string[]
+  readonly nameServers: readonly string[]
   readonly #connections = new Map<string, Connection>()
   readonly #greeted = new WeakMap<Connection, Promise<Connection>>()
   readonly #pauses = new Set<() => void>()
@@ -35,7 +35,7 @@ export class Servers implements ConnectionOwner {
 
   constructor(options: ClientOptions, nameServers: readonly string[]) {
     this.options = options
-    this.#nameServers = nameServers
+    this.nameServers = nameServers
     this.#nameServerAt = Math.floor(Math.random() * nameServers.length)
   }
 
@@ -60,7 +60,7 @@ export class Servers implements ConnectionOwner {
    * next one for long, and the next call starts with another, because this one may be outdated.
    */
   askNameServers(request: Request): Promise<RemotingCommand> {
-    const count = this.#nameServers.length
+    const count = this.nameServers.length
     const first = this.#nameServerAt++
     return new Promise((resolve, reject) => {
       let [asked, ended, isAnswered] = [0, 0, false]
@@ -70,7 +70,7 @@ export class Servers implements ConnectionOwner {
         const at = first + asked++
         const timer = setTimeout(askNext, ASK_NEXT_MS)
         try {
-          const connection = this.#connection(this.#nameServers[at % count] as string)
+          const connection = this.#connection(this.nameServers[at % count] as string)
           response = await connection.request(request, NAME_SERVER_TIMEOUT_MS)
           isAnswered ||= response.code === 0
         } catch (error) {

@@ -165,7 +165,7 @@ class GroupSchema {
     check: checkPeers,
   })
   readonly dLegerSelfId: Setting<string> = textSetting({
-    doc: 'Id of this replica in dLegerPeers: a letter and a number. Default: the only entry with an address or the name of this host; that address is then advertised to clients too, unless brokerIP1 is set. RocketMQ requires this setting.',
+    doc: 'Id of this replica in dLegerPeers: a letter and a number. Default: the only entry with an address or the name of this host, or else whose DNS name leads here; that address is then advertised to clients too, unless brokerIP1 is set. RocketMQ requires this setting.',
     defaultValue: '',
     check: checkNodeId,
   })

@@ -7,7 +7,7 @@
 import { randomBytes } from 'node:crypto'
 import { isIPv6 } from 'node:net'
 import { join, resolve } from 'node:path'
-import { canonicalHost, formatProperties, LedgerError } from '@ringledger/base'
+import { canonicalHost, formatProperties, LedgerError, shellWord } from '@ringledger/base'
 import { CONFIG_PATHS_KEY } from '@ringledger/config'
 import { sayFailure } from '../lifecycle.ts'
 import {
@@ -58,6 +58,7 @@ import {
   renewedFiles,
   SERVER_TLS,
   tlsFiles,
+  uncertifiedHosts,
 } from './tls-files.ts'
 
 const SECRET_BYTES = 18
@@ -239,7 +240,15 @@ function writeStandbySite(
   options: ConfigureOptions,
 ): void {
   const { files, primaryChanges, advice } = standbySiteOf(filesIn(directory), servers, options)
+  const own = [servers, options.floatingIp, options.loadBalancer].flatMap((some) => some ?? [])
+  const uncertified = uncertifiedHosts(filesIn(directory), own)
   writeNew(options, files)
+  if (uncertified.length > 0) {
+    process.stdout.write(
+      'Clients that verify host names reject the new hosts, which the certificate lacks. First run, where the keys of the CA are:\n' +
+        `  ringledger configure --renew --dir ${shellWord(options.dir)} --ca-dir CA_DIRECTORY ${uncertified.map(shellWord).join(' ')}\n`,
+    )
+  }
   process.stdout.write(installAdvice('the folder', 'every new host'))
   process.stdout.write(
     "Set these lines in each broker group's file on the existing hosts, and do a rolling restart:\n" +

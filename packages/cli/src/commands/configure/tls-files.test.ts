@@ -131,6 +131,23 @@ test('a standby site gets the certificates of the primary site', (context) => {
   }
 })
 
+test('a later standby site is told the renewal that adds its hosts', (context) => {
+  const { parent, run, read } = scratch(context)
+  run(HOSTS, { tls: true, site: 'east' })
+  const dir = join(parent, 'west')
+  const said = run(['10.2.0.11'], { standbyOf: join(parent, 'c'), site: 'west', dir })
+  assert.ok(said.includes(`configure --renew --dir ${dir} --ca-dir CA_DIRECTORY 10.2.0.11\n`), said)
+  run(['10.2.0.11'], { renew: true, dir, caDir: join(parent, 'c-ca') })
+  assert.deepEqual(hostsOf(read('west/tls/server.pem')), [...HOSTS, '10.2.0.11'])
+})
+
+test('a certificate has an absolute host name without its final dot', (context) => {
+  const { run, read } = scratch(context)
+  run(['mq1.example.'], { tls: true })
+  run(['mq1.example.', 'mq2.example.'], { renew: true })
+  assert.deepEqual(hostsOf(read('c/tls/server.pem')), ['mq1.example', 'mq2.example'])
+})
+
 test('what cannot work is rejected, and changes no file', (context) => {
   const { parent, run, read, files } = scratch(context)
   const at = (name) => join(parent, name)

@@ -122,6 +122,20 @@ export function renewedFiles(
   ])
 }
 
+/** Those of `hosts` that the folder's server certificate lacks. Empty if it has none. */
+export function uncertifiedHosts(read: ReadFile, hosts: readonly string[]): string[] {
+  const name = inTlsFolder('server.pem')
+  const cert = read(name)
+  if (cert === undefined) return []
+  const certified = parsed(name, () => hostsOf(cert))
+  return [...new Set(hosts)].filter((host) => !certified.includes(certifiedName(host)))
+}
+
+/** RFC 5280 allows no final dot, and clients remove it before they compare. */
+function certifiedName(host: string): string {
+  return host.replace(/\.$/, '')
+}
+
 /** The day on which the certificates among these files expire. */
 export function expiryDayOf(files: Files): string {
   return dayOf(files.get(inTlsFolder('server.pem')) as string)
@@ -173,7 +187,7 @@ function certificateFiles(
     const subject = {
       name: `RingLedger ${side}`,
       uses: USES_OF[side],
-      ...(side === 'server' && { hosts: [...new Set(hosts)] }),
+      ...(side === 'server' && { hosts: [...new Set(hosts.map(certifiedName))] }),
     }
     return pemFiles(inTlsFolder(side), issue(authorities[AUTHORITY_OF[side]], subject, nowMs))
   })
