@@ -42,7 +42,6 @@ export class Site {
       { resource: 'Topic:shop*', actions: ['Pub', 'Sub'] },
       { resource: 'Topic:%DLQ%shop*', actions: ['Sub'] },
       { resource: 'Group:shop*', actions: ['Sub', 'Get'] },
-      { resource: 'Group:unreadable*', actions: ['Sub'] },
     ].map((entry) => ({ ...entry, decision: 'Allow' }))
     const subject = `User:${username}`
     const acl = { subject, policies: [{ policyType: 'Custom', entries }] }

@@ -271,7 +271,7 @@ function wrongUse(site: Site): void {
     await assert.rejects(foreign.send(1), { code: 'NO_PERMISSION', mayStillCommit: false })
     await assert.rejects(take(foreign, { group }, 1), { code: 'NO_PERMISSION' })
     const unreadable = take(topic, { group: 'unreadable' }, 1)
-    await assert.rejects(unreadable, { code: 'NO_PERMISSION', message: /Sub and Get/ })
+    await assert.rejects(unreadable, { code: 'NO_PERMISSION', message: /needs Sub on it/ })
   })
 
   test('a wrong secret, no user and an untrusted certificate are errors', async (t) => {

@@ -218,7 +218,10 @@ export class Source {
   #configure(response: RemotingCommand): void {
     if (response.code !== 0) {
       const { code, message, responseCode } = rejection(this.brokerName, response)
-      const hint = code === 'NO_PERMISSION' ? ' (a consumer needs Sub and Get on it)' : ''
+      const hint =
+        code === 'NO_PERMISSION'
+          ? ' (a consumer needs Sub on it, and with Apache or 0.7.0 also Get)'
+          : ''
       const text = `reading the consumer group ${this.#subscription.consumerGroup} failed${hint}: ${message}`
       const isMissing = message.includes('No group in this broker')
       throw new MessagingError(isMissing ? 'NOT_FOUND' : code, text, { responseCode })

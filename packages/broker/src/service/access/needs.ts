@@ -12,6 +12,7 @@ import {
   dlqTopicOf,
   extLong,
   isRetryTopic,
+  isToolRead,
   type JsonObject,
   objectsMember,
   optionalTextMember,
@@ -264,6 +265,14 @@ const byGroup = { group: 'consumerGroup' }
 const byTopic = { topic: 'topic' }
 const named = { group: 'group', topic: 'topic' }
 
+/** A tool's read changes no consumer group, so the topic's permission is enough. */
+const pull: Rule = ({ ext }) =>
+  needsInHeader(
+    ext,
+    isToolRead(ext.consumerGroup ?? '', Number(ext.sysFlag)) ? byTopic : consumer,
+    ['Sub'],
+  )
+
 const OF_CLIENTS: readonly (readonly [number, Rule])[] = [
   [Code.SEND_MESSAGE, sendTo('topic')],
   [Code.SEND_MESSAGE_V2, sendTo('b')],
@@ -276,7 +285,7 @@ const OF_CLIENTS: readonly (readonly [number, Rule])[] = [
     Code.CONSUMER_SEND_MSG_BACK,
     both(fields({ group: 'group' }, 'Sub'), messageAt('offset', 'Sub')),
   ],
-  [Code.PULL_MESSAGE, fields(consumer, 'Sub')],
+  [Code.PULL_MESSAGE, pull],
   [Code.LITE_PULL_MESSAGE, fields(consumer, 'Sub')],
   [Code.QUERY_MESSAGE, fields(byTopic, 'Sub', 'Get')],
   [Code.VIEW_MESSAGE_BY_ID, messageAt('offset', 'Get')],
@@ -342,7 +351,7 @@ const OF_TOPICS_AND_GROUPS: readonly (readonly [number, Rule])[] = [
   [Code.QUERY_HELD_MESSAGES, unchecked(byTopic, 'Get')],
   [Code.GET_PENDING_MESSAGES, metadata(oneTopicOrAll)],
   [Code.GET_ABANDONED_TRANSACTIONS, abandonedTransactions],
-  [Code.GET_TOPIC_STATS_INFO, metadata(fields(byTopic, 'Get'))],
+  [Code.GET_TOPIC_STATS_INFO, metadata(fields(byTopic, 'Get', 'Sub'))],
   [Code.QUERY_TOPIC_CONSUME_BY_WHO, metadata(fields(byTopic, 'Get'))],
   [Code.RESUME_CHECK_HALF_MESSAGE, both(fields(byTopic, 'Update'), messageWithId('Update'))],
   [Code.UPDATE_AND_CREATE_SUBSCRIPTIONGROUP, body({ group: 'groupName' }, 'Create', 'Update')],
@@ -353,7 +362,7 @@ const OF_TOPICS_AND_GROUPS: readonly (readonly [number, Rule])[] = [
   [Code.DELETE_SUBSCRIPTIONGROUP, fields({ group: 'groupName' }, 'Delete')],
   [Code.DELETE_SUBSCRIPTION_GROUP_LIST, bodyNames('groupNameList', consumerGroupNeed, 'Delete')],
   [Code.GET_ALL_SUBSCRIPTIONGROUP_CONFIG, metadata(every('Group', 'Get', 'List'))],
-  [Code.GET_SUBSCRIPTIONGROUP_CONFIG, metadata(fields({ group: 'group' }, 'Get'))],
+  [Code.GET_SUBSCRIPTIONGROUP_CONFIG, metadata(fields({ group: 'group' }, 'Get', 'Sub'))],
   [Code.UPDATE_AND_GET_GROUP_FORBIDDEN, fields(named, 'Update')],
   [Code.GET_CONSUMER_CONNECTION_LIST, metadata(fields(byGroup, 'Get'))],
   [Code.GET_MESSAGE_ACCOUNTING, metadata(fields(byGroup, 'Get'))],

@@ -6,7 +6,7 @@
  * whatever does not match one; the number of grants is bounded.
  */
 import { assert } from '@ringledger/base'
-import { RequestCode } from '@ringledger/protocol'
+import { READER_GROUP, RequestCode } from '@ringledger/protocol'
 import { isHeaderSigned } from '../../shared/signatures/header-signature.ts'
 import { SigningKey } from '../../shared/signatures/signing-key.ts'
 import type { BrokerRequest, Caller } from '../common/context/request.ts'
@@ -56,6 +56,8 @@ export class RequestGrants {
     const named = { group: ext.consumerGroup, topic: ext.topic }
     const { group, topic } = code === RequestCode.END_TRANSACTION ? NO_RESOURCES : named
     if (!CODES.includes(code) || group === undefined || topic === undefined) return
+    // Only some of its pulls need the permission on the consumer group.
+    if (group === READER_GROUP) return
     if (group.length > MAX_NAME_LENGTH || topic.length > MAX_NAME_LENGTH) return
     const known = this.#byConnection.get(ticket.connectionId)?.get(group)?.get(topic)
     if (known?.caller.username === username) {

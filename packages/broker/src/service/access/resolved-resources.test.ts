@@ -164,6 +164,26 @@ test('cloning offsets needs the source, and the lag of lite topics their parent'
   }
 })
 
+test("Sub is enough for a consumer group's settings, and for a tool's read of a topic", (t) => {
+  const world = tenants(t)
+  const pull = (topic, sysFlag) => {
+    const from = { topic, consumerGroup: 'TOOLS_CONSUMER', queueId: '0', queueOffset: '0' }
+    const rest = { maxMsgNums: '1', commitOffset: '1', suspendTimeoutMillis: '0', subVersion: '0' }
+    const ext = { ...from, ...rest, sysFlag, subscription: '*' }
+    return world.ask('shop', RequestCode.PULL_MESSAGE, ext)?.code
+  }
+  const codes = () => [
+    world.ask('shop', RequestCode.GET_SUBSCRIPTIONGROUP_CONFIG, { group: 'VaultGroup' })?.code,
+    world.ask('shop', RequestCode.GET_TOPIC_STATS_INFO, { topic: 'Vault' })?.code,
+    pull('Vault', '4'),
+  ]
+  assert.deepEqual(codes(), [NO_PERMISSION, NO_PERMISSION, NO_PERMISSION])
+  setRight(world, 'Topic:Vault', 'Sub')
+  setRight(world, 'Group:VaultGroup', 'Sub')
+  assert.deepEqual(codes(), [0, 0, 0])
+  assert.equal(pull('Vault', '5'), NO_PERMISSION, 'a commit still needs the consumer group')
+})
+
 test('gRPC routes and settings need a permission on their topic', (t) => {
   const world = tenants(t)
   const settings = (topic) => (writer) => resource(writer, 1, topic).wrap(5, 0).wrap(2, 0)

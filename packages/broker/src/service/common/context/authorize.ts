@@ -36,12 +36,12 @@ interface RevocableAccess {
 
 /**
  * Authorizes a pull or a pop again if permissions may have changed while it waited. Call it before
- * each search for messages. @throws RequestError
+ * each search for messages. A tool's read has no `group`. @throws RequestError
  */
 export function reauthorizeConsumer(
   ticket: Ticket,
   caller: Caller | undefined,
-  group: string,
+  group: string | undefined,
   topic: string,
   { access }: { readonly access: RevocableAccess | undefined },
   isPop = false,
@@ -49,7 +49,7 @@ export function reauthorizeConsumer(
   if (access === undefined) return
   if (ticket.receivedMs !== undefined && ticket.receivedMs > access.grants.withdrawnAtMs) return
   const origin = { code: ticket.code, ticket, caller }
-  access.gate.demand(origin, consumerGroupNeed(group, ['Sub']))
+  if (group !== undefined) access.gate.demand(origin, consumerGroupNeed(group, ['Sub']))
   access.gate.demand(origin, topicNeed(topic, ['Sub']))
   if (!isPop) return
   for (const need of uncheckedReadNeeds(topic, ['Sub'])) access.gate.demand(origin, need)
