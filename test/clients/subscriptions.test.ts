@@ -152,7 +152,7 @@ test('messaging consumers with different tags each get their own messages', asyn
     return topic.consume({ group: into, tags: [tag] }, ({ value }) => void got[tag].push(value))
   }
   const arrive = (tag) => {
-    return eventually(() => got[tag].length >= WAVE_MESSAGES || undefined, {
+    return eventually(async () => got[tag].length >= WAVE_MESSAGES || undefined, {
       what: tag,
       limitMs: 120_000,
     })
