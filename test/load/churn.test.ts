@@ -41,7 +41,7 @@ import { scannedPull } from '../../packages/broker/src/shared/pull-header-fake.t
 import { readName } from '../../packages/grpc/src/protobuf/names.ts'
 import { GrpcCode } from '../../packages/grpc/src/rocketmq/status.ts'
 
-/** More than the deletions that a broker remembers. */
+/** Enough for a leak of a few bytes each to show. */
 const PER_ROUND = 1_100
 /** So many resources of a kind exist at a time. */
 const AT_ONCE = 100
