@@ -42,7 +42,7 @@ export function keptLog({
     html`<a href=${`#/groups/${encodeURIComponent(group)}`}>${t('Show the consumer group')}</a><br />`
   const remedy =
     command === ''
-      ? t('Start their producers, which end them.')
+      ? group === '' && t('Start their producers, which end them.')
       : html`${t('To give the messages up, and release the log:')} <code>${command}</code>`
   return html`<b>${text} ${outlook(diskFullInMs)}</b><br />${link}${remedy}`
 }

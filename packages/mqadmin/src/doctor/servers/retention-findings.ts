@@ -3,6 +3,7 @@
  * with the first kept segment, long before the disk is full, and names the command that ends it.
  */
 
+import { shellWord } from '@ringledger/base'
 import type { RetentionHolder } from '@ringledger/protocol'
 import { durationText, sizeText } from '../../client/text.ts'
 import type { ClusterFacts, Finding, NodeFacts } from '../facts/facts.ts'
@@ -36,7 +37,9 @@ export function findKeptLogs({ nodes }: ClusterFacts): Finding[] {
 /** Oldest first. Of the holders that one command releases, the oldest stands for all. */
 export function holdersOf(leader: NodeFacts | undefined): RetentionHolder[] {
   const holders = latestOf(leader)?.optional('retentionHolders') ?? []
-  return holders.filter((one) => one === holders.find(({ command }) => command === one.command))
+  return holders.filter(
+    (one) => one.command === '' || one === holders.find(({ command }) => command === one.command),
+  )
 }
 
 export function subjectOf({ kind, group, topic }: RetentionHolder): string {
@@ -52,8 +55,11 @@ export function subjectOf({ kind, group, topic }: RetentionHolder): string {
   }
 }
 
-export function releaseAdvice({ kind, command }: RetentionHolder): string {
-  if (command === '') return ALTERNATIVES[kind]
+export function releaseAdvice({ kind, group, command }: RetentionHolder): string {
+  if (command === '' && group === '') return ALTERNATIVES[kind]
+  if (command === '') {
+    return `${ALTERNATIVES[kind]}. To see why they wait: mqadmin consumerProgress -g ${shellWord(group)}`
+  }
   return `${ALTERNATIVES[kind]}. To give the messages up, and release the log: ${command}`
 }
 
