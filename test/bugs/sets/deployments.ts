@@ -33,7 +33,7 @@ export const DEPLOYMENTS: Bug[] = bugSet(
       edits: [
         [
           `${CONSUMING}/groups/offsets/filter-marks.ts`,
-          'mark !== Mark.NO_FILTER && mark !== markOf(own)',
+          'mark !== Mark.NONE && mark !== markOf(own)',
           'false',
         ],
       ],

@@ -27,7 +27,7 @@ const STEPS: readonly (readonly [weight: number, template: string])[] = [
   [1, `start $G a topics=$T as=grpc does=fail; send $T plain count=2; wait 40000; letters $G`],
   [
     3,
-    `start $G a ${AS} filter={A|B|all}; {wait 0|${FAILOVER}}; start $G b ${AS} filter={A|AB|all}; ` +
+    `start $G a ${AS} filter={A|B|all}; {wait 0|${FAILOVER}; ${SEND}}; start $G b ${AS} filter={A|AB|all}; ` +
       `{wait 0|${FAILOVER}}; send $T plain count=6 ${AT}; wait {300|4000}; stop $G slot={a|b} {|crash}`,
   ],
   [3, `{create $G|create $G|subscribe $G $T}; ${SEND}; {wait 0|${DAYS}|${FAILOVER}}; ${START}`],

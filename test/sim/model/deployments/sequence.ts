@@ -205,10 +205,6 @@ export class DeploymentsSequence implements Application {
     const instances = [...this.#instances.values()]
     for (const instance of instances) instance.onFailover(broker)
     await broker.failOver(how)
-    // docs/design/subscriptions.md: "A consumer group without any filter has no mark"
-    if (!instances.every(({ filter }) => filter === FILTERS.all)) return
-    for (const instance of instances) instance.servedAt.delete(broker)
-    for (const instance of instances) await this.#awaitKnown(instance)
   }
 
   /** The last instance must get all that it wants, whichever filters the others had. */

@@ -16,9 +16,9 @@ const FILTERS = [
 ]
 
 /** The consumer group G has offset 0 in queue 0 of T. */
-function leader(t): TestBroker {
+function leader(t, heartbeat = {}): TestBroker {
   const broker = popLeader(t, { enablePropertyFilter: true })
-  subscribe(broker, 'G', '*')
+  subscribe(broker, 'G', '*', heartbeat)
   commit(broker, 'G', 0)
   return broker
 }
@@ -108,7 +108,7 @@ test('a broadcasting consumer group has no lag, also while its consumer restarts
 
 for (const filter of FILTERS) {
   test(`what ${filter.subscription} rejects after the last commit neither lags nor expires`, (t) => {
-    const broker = leader(t)
+    const broker = leader(t, { consumeType: 'CONSUME_ACTIVELY' })
     send(broker, 1, 'rare')
     send(broker, 5)
     assert.equal(pull(broker, 0, filter)?.ext.nextBeginOffset, '6')

@@ -227,6 +227,16 @@ test('a new leader passes nothing for a minute if the filters have differed', (t
   assert.equal(pull(broker, 2, 0), 'a1 2', 'a consumer group that agrees does not wait')
 })
 
+test('a new leader passes nothing that a consumer without a filter may still want', (t) => {
+  const broker = leader(t)
+  assert.deepEqual(pop(broker, as('old', '*')), [])
+  for (let count = 0; count < 2; count++) broker.advance(1_000)
+  failOver(broker)
+  sendAll(broker, 'b0 a1')
+  assert.deepEqual(pop(broker, as('new', 'a')), [])
+  assert.deepEqual(texts(pop(broker, as('old', '*'))), ['a1', 'b0'])
+})
+
 test('nor does it for a consumer whose filter is new, and neither does a follower', (t) => {
   const broker = leader(t, 'b0 a1')
   beat(broker, 3, 'b')

@@ -66,16 +66,21 @@ export function subscribe(
   broker: TestBroker,
   groupName: string,
   subString: string,
-  more: { expressionType?: string; messageModel?: string; subVersion?: number } = {},
+  more: {
+    expressionType?: string
+    messageModel?: string
+    consumeType?: string
+    subVersion?: number
+  } = {},
 ): void {
-  const { messageModel = 'CLUSTERING', ...filter } = more
+  const { messageModel = 'CLUSTERING', consumeType = 'CONSUME_PASSIVELY', ...filter } = more
   const subscriptionDataSet = [
     { topic: 'T', subString, ...filter },
     { topic: `%RETRY%${groupName}`, subString: '*' },
   ]
   const consumer = {
     groupName,
-    consumeType: 'CONSUME_PASSIVELY',
+    consumeType,
     messageModel,
     subscriptionDataSet,
   }

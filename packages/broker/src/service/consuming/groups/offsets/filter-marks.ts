@@ -13,8 +13,8 @@ import type { TopicFilters } from '../members/live-filters.ts'
 import { POLLING_MS } from '../members/presence.ts'
 import { filterKey, type Subscription, takesAll } from '../members/subscription.ts'
 
-/** They are stored, so none may change. Without a row, the mark is `NO_FILTER`. */
-const Mark = { NO_FILTER: 0, SEVERAL: 1, FIRST_HASH: 2 } as const
+/** They are stored, so none may change. Without a row, the mark is `NONE`. */
+const Mark = { NONE: 0, SEVERAL: 1, FIRST_HASH: 2 } as const
 const MARKS_PER_DUTY = 500
 const RETRY_MS = 1_000
 
@@ -50,7 +50,7 @@ export class FilterMarks implements BrokerService {
   mayMissFilters(group: string, own: Subscription): boolean {
     if (this.#context.role.serving && this.#replaced === undefined) return false
     const mark = this.#inherited({ topic: own.topic, group })
-    return mark !== Mark.NO_FILTER && mark !== markOf(own)
+    return mark !== Mark.NONE && mark !== markOf(own)
   }
 
   start(): void {
@@ -107,6 +107,8 @@ export class FilterMarks implements BrokerService {
     const [first] = filters.values()
     if (first === undefined) return
     let mark = filters.size > 1 ? Mark.SEVERAL : markOf(first.subscription)
+    if (filters.size === 1 && takesAll(first.subscription) && this.#pullsActively(group))
+      mark = Mark.NONE
     if (this.mayMissFilters(group, first.subscription)) mark = Mark.SEVERAL
     const stored = this.#stored(of)
     if (mark === stored) return
@@ -116,6 +118,13 @@ export class FilterMarks implements BrokerService {
     }
     this.#replaced?.getOrInsert(`${topic} ${group}`, { topic, group, mark: stored })
     this.#offsets.updateCounts(topic, group, [['filterMark', 0, mark]], nowMs)
+  }
+
+  /** Such a consumer may declare all tags and name one in each pull, and would wait for itself. */
+  #pullsActively(group: string): boolean {
+    const { consumers } = this.#context
+    const isActive = consumers.registered(group)?.consumeType === 'CONSUME_ACTIVELY'
+    return isActive && consumers.of(group).declarations.some(({ dividesQueues }) => dividesQueues)
   }
 
   #inherited(pair: Pair): number {
@@ -128,5 +137,5 @@ export class FilterMarks implements BrokerService {
 }
 
 function markOf(subscription: Subscription): number {
-  return takesAll(subscription) ? Mark.NO_FILTER : Mark.FIRST_HASH + crc32(filterKey(subscription))
+  return Mark.FIRST_HASH + (takesAll(subscription) ? 0 : crc32(filterKey(subscription)))
 }

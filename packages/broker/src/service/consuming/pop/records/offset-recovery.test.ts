@@ -72,7 +72,7 @@ for (const order of ['false', 'true']) {
       for (const body of ['a', 'b']) send(broker, body)
       for (const message of pop(broker, { order })) assert.equal(ack(broker, message), 0)
       broker.advance(1_000)
-      const ext = { groupName: 'G', cleanOffset: 'true' }
+      const ext = { groupName: 'G', cleanOffset: 'true', force: 'true' }
       assert.equal(broker.request({ code: DELETE_GROUP, ext })?.code, 0)
       changeLeader(broker)
       assert.deepEqual(texts(pop(broker, { order })), ['a', 'b'])
