@@ -174,7 +174,7 @@ export class DefaultsSequence {
       if (remark === undefined) return
       ensure(loop.nowMs < endMs, `sends stay rejected: ${remark}`)
       if (remark.includes('Start their producers')) void this.#producer.start()
-      const [, command] = /run: mqadmin (.*?)(?:$|[;,] |\. )/.exec(remark) ?? []
+      const [, command] = /To give them up, run: mqadmin (.*)/.exec(remark) ?? []
       if (command === undefined) continue
       reached.add(Situation.printedCommand)
       await this.#operator.giveUp(command)
