@@ -83,7 +83,9 @@ const SCRIPTS = {
     ${'failover kill; '.repeat(6)} wait 5000; doctor`,
   'a leadership transfer does not repeat a purge': `queues seed=491000001 replicas=3;
     send jobs count=2; purge jobs; send jobs count=1; receive jobs timeout=3000 amid=stop; check`,
-  'a stop releases the messages of a receive that it ends': `queues seed=491001405 replicas=3 users;
+  // About one seed in 30 ends the receive during its pop. With most others the receive succeeds,
+  // and its messages are reported as lost, because they stay invisible beyond the script's end.
+  'a stop releases the messages of a receive that it ends': `queues seed=491001433 replicas=3 users;
     send jobs count=4; send jobs count=3; send orders count=6;
     receive jobs count=10 timeout=20000 amid=stop; receive jobs count=10`,
 }
