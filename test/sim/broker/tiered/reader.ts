@@ -69,7 +69,12 @@ export class HistoryReader {
     const missed = passed.find((stored) => !got.includes(stored) && this.#log.isOwed(stored))
     ensure(!missed, `a pull of ${about} skips ${missed?.name}: ${reply.code} ${reply.remark}`)
     if (reply.code === ResponseCode.PULL_NOT_FOUND && next === offset) {
-      this.#checkAbsence(reply, this.#log.between(topic, queueId, offset, offset + 1)[0], 'a pull')
+      const [first] = this.#log.between(topic, queueId, offset, offset + 1)
+      // docs/design/subscriptions.md: a scan "stops at the first that only another filter accepts".
+      // The consumer group's slow puller subscribes to all messages of this one topic.
+      const isContested = topic === this.#world.topics.kept && first && !isWanted(first)
+      if (isContested && reply.remark === 'LEFT_TO_OTHER_SUBSCRIPTION') return next
+      this.#checkAbsence(reply, first, 'a pull')
     }
     return next
   }
