@@ -133,6 +133,8 @@ export class FakeGroup {
       case RequestCode.CONSUMER_SEND_MSG_BACK:
         ;(this.#cluster.log[Number(ext.offset)] as FakeMessage).isDead = true
         return { code: 0 }
+      case RequestCode.UNREGISTER_CLIENT:
+        return { code: 0 }
       default:
         return this.#store(request)
     }

@@ -1,6 +1,5 @@
 /** What `ringledger install` needs of the host. Tests supply a directory and record the commands. */
 import { spawnSync } from 'node:child_process'
-import { lookup } from 'node:dns/promises'
 import { connect } from 'node:net'
 import { fileURLToPath } from 'node:url'
 import type { HostPort } from '@ringledger/base'
@@ -18,8 +17,6 @@ export interface InstallHost {
   readonly isSuperuser: boolean
   readonly environment: ConfigEnvironment
   run(words: readonly string[]): { readonly isOk: boolean; readonly output: string }
-  /** Empty if the name is unknown. */
-  addressesOf(name: string): Promise<readonly string[]>
   accepts(address: HostPort): Promise<boolean>
   say(line: string): void
 }
@@ -34,10 +31,6 @@ export function systemHost(): InstallHost {
       const options = { cwd: '/', env: { PATH: SERVICE_PATH }, encoding: 'utf8' } as const
       const { status, stdout, stderr, error } = spawnSync(program, words, options)
       return { isOk: status === 0, output: error?.message ?? `${stderr}${stdout}`.trim() }
-    },
-    async addressesOf(name) {
-      const found = await lookup(name, { all: true }).catch(() => [])
-      return found.map(({ address }) => address)
     },
     accepts({ host, port }) {
       return new Promise((resolve) => {

@@ -33,6 +33,8 @@ function writePackage(directory, version) {
   write(join(directory, 'node_modules/library.js'), '')
 }
 
+const lookUp = (name) => (name === 'ns.example' ? ['10.0.0.31'] : [])
+
 /** A host in a directory, on which commands are only recorded. */
 function setUp(context, options = {}) {
   const parent = mkdtempSync(join(tmpdir(), 'install-'))
@@ -69,14 +71,13 @@ function setUp(context, options = {}) {
         root: at('root'),
         packageDirectory: at('package'),
         isSuperuser: true,
-        environment: { ...systemEnvironment(), hostName: 'here', addresses: [address] },
+        environment: { ...systemEnvironment(), hostName: 'here', addresses: [address], lookUp },
         run(words) {
           if (words[0] === 'node') return { isOk: nodeProblem === '', output: nodeProblem }
           if (words[0] === 'id') return { isOk: false, output: '' }
           commands.push(words)
           return { isOk: words[0] !== fails, output: `output of ${words[0]}` }
         },
-        addressesOf: async (name) => (name === 'ns.example' ? ['10.0.0.31'] : []),
         accepts: async () => true,
         say: (line) => said.push(line),
         ...more,

@@ -32,7 +32,7 @@ export async function runInstall(
 ): Promise<number> {
   try {
     if (!dryRun && !host.isSuperuser) reject('run this command as root')
-    const plan = await planInstall(resolve(folder), host)
+    const plan = planInstall(resolve(folder), host)
     for (const step of plan.steps) {
       host.say(`  ${step.text}`)
       if (!dryRun) take(step)

@@ -53,15 +53,14 @@ const SERVICES: readonly Service[] = [
 ]
 
 /** @throws LedgerError BAD_CONFIG */
-export async function rolesOf(read: ReadFile, host: InstallHost): Promise<Roles> {
+export function rolesOf(read: ReadFile, host: InstallHost): Roles {
   const groups = brokerGroupsIn(read)
   const isOwn = (name: string): boolean => isHere(name, host.environment)
   const hasReplica = groups.some(
     (keys) => keys.has('dLegerSelfId') || peersIn(keys).some((peer) => isOwn(peer.host)),
   )
   const nameServers = hostsIn(groups.flatMap((keys) => splitList(keys.get('namesrvAddr') ?? '')))
-  const addresses = await Promise.all(nameServers.map((name) => host.addressesOf(name)))
-  const hasNameServer = [...nameServers, ...addresses.flat()].some(isOwn)
+  const hasNameServer = nameServers.some(isOwn)
   if (groups.length > 0 && !hasReplica && !hasNameServer) {
     const { hostName, addresses: own } = host.environment
     const named = new Set([...groups.flatMap(peersIn).map((peer) => peer.host), ...nameServers])

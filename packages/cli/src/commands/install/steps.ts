@@ -40,7 +40,7 @@ export interface Plan {
 }
 
 /** @throws LedgerError BAD_CONFIG */
-export async function planInstall(folder: string, host: InstallHost): Promise<Plan> {
+export function planInstall(folder: string, host: InstallHost): Plan {
   const target = join(host.root, DEFAULT_DIRECTORY)
   const names = namesIn(folder)
   const has = (name: string): boolean => names.includes(name)
@@ -49,7 +49,7 @@ export async function planInstall(folder: string, host: InstallHost): Promise<Pl
   // The units read the installed files, which may have been edited.
   const read = (name: string) =>
     has('broker.conf') || has(name) ? (installed(name) ?? given(name)) : undefined
-  const roles = await rolesOf(read, host)
+  const roles = rolesOf(read, host)
   const units = unitsOf(roles, has)
   if (units.length === 0) {
     reject(`${folder} has no files for this host: name a folder that ringledger configure wrote`)

@@ -44,7 +44,7 @@ function forStoppedConsumers(): Patience {
     // A consumer that has made a request since the command began still runs.
     const silentS = Number(/last request of one was (\d+) s ago/.exec(message)?.[1] ?? Number.NaN)
     if (1_000 * (silentS + 2) < performance.now() - startMs) return false
-    return /cannot be deleted.*try again/i.test(message)
+    return message.includes('cannot be deleted') && /try again/i.test(message)
   }
   return { limitMs: 65_000, pauseMs: SAMPLE_INTERVAL_MS, mayPass }
 }
