@@ -81,6 +81,8 @@ export const GATE: Suite = {
     'node scripts/build-wasm.mjs --check',
     seeds(LOG_SIM, 61, 40),
     seeds(LOG_SIM, 500_000, 20),
+    // The default retention: with users, with moved dead letters, and with users and a backup.
+    ...[15_013, 15_374, 65_018].map((seed) => seeds(BROKER_SIM, seed, 1)),
     seeds(BROKER_SIM, 20_000, 2),
     seeds(BROKER_SIM, 50_000, 2),
     seeds(BROKER_SIM, 75_000, 2),
