@@ -78,7 +78,8 @@ function outcomeLines({ outcome, isRecorded, silentIds, bucketProblem }: Result)
     ...(bucketProblem === '' ? [] : [`the bucket may have an intact copy: ${bucketProblem}`]),
   ]
   if (outcome === 'givenUp') {
-    const pending = 'this replica records the loss when it next leads: do not restart it before'
+    const pending =
+      'this replica records the loss when it next leads, and asks for leadership if needed: do not restart it before'
     return [
       ...doubts,
       'the entry is given up; replicas, backups and consumers now pass it',

@@ -5,7 +5,7 @@
  */
 import { ENTRY_HEADER_BYTES, MAX_INNER_BATCH } from '@ringledger/protocol'
 import { findOldestReadable } from '@ringledger/store'
-import type { HistoryRecord } from '@ringledger/store/state'
+import type { HistoryRecord, HistoryTopic } from '@ringledger/store/state'
 import { applied } from '../../common/context/change-responses.ts'
 import { loaded, type Steps } from '../../common/context/sliced-requests.ts'
 import { recover } from '../../common/messages/queue-reader.ts'
@@ -55,12 +55,21 @@ export function* lossAt(context: LossContext, position: number): Steps<EntryLoss
   return { position, isDispatched, queues }
 }
 
-/** Readers of a history wait at an offset that no pack has, unless its topic has a gap. */
-export function* recordGaps(context: LossContext, loss: EntryLoss): Steps {
-  const { history } = context.store.state
-  const rows = [...history.topics.values()].filter(({ name, hasGap }) => {
+/** Whether a consumer group must count the loss, or a history must get a gap. */
+export function needsRecord(context: LossContext, loss: EntryLoss): boolean {
+  const isAwaited = loss.queues.some(({ waiting }) => waiting.length > 0)
+  return isAwaited || historiesLackingGap(context, loss).length > 0
+}
+
+function historiesLackingGap(context: LossContext, loss: EntryLoss): HistoryTopic[] {
+  return [...context.store.state.history.topics.values()].filter(({ name, hasGap }) => {
     return !hasGap && (!loss.isDispatched || loss.queues.some(({ topic }) => topic === name))
   })
+}
+
+/** Readers of a history wait at an offset that no pack has, unless its topic has a gap. */
+export function* recordGaps(context: LossContext, loss: EntryLoss): Steps {
+  const rows = historiesLackingGap(context, loss)
   const records = rows.map(({ name: topic, id }): HistoryRecord => {
     return { kind: 'tierTopic', topic, id, firstOffsets: [], firstPacks: [], hasGap: true }
   })

@@ -20,21 +20,14 @@ import {
   type Response,
 } from '../../common/context/request.ts'
 import { callback, type SlicedRequests, type Steps } from '../../common/context/sliced-requests.ts'
-import type { AnyHandler, Needs } from '../context.ts'
-import {
-  countEntryLoss,
-  dropUnits,
-  type EntryLoss,
-  type LossContext,
-  lossAt,
-  recordGaps,
-} from './entry-loss.ts'
+import type { AnyHandler } from '../context.ts'
+import { dropUnits, type EntryLoss, lossAt, recordGaps } from './entry-loss.ts'
+import { type UnrecordedContext as Context, UnrecordedLosses } from './unrecorded-losses.ts'
 
 /** Each attempt lists the backup, which rarely gets an entry that it has lacked. */
 const RETRY_MS = { afterFailure: 5_000, afterAbsence: 600_000 }
 const SNAPSHOT_WAIT_MS = 30_000
 
-type Context = LossContext & Needs<'log' | 'settings'>
 type Report = Pick<BrokerReport, 'ask' | 'replaceEntry'>
 
 export class EntryRepair implements BrokerService {
@@ -46,19 +39,18 @@ export class EntryRepair implements BrokerService {
   #entries: readonly UnrepairedEntry[] = []
   /** By position: the last attempt that has failed. */
   readonly #attempts = new Map<number, { retryAtMs: number; bucketProblem: string }>()
-  /** Only a serving leader can record them. */
-  readonly #unrecorded: EntryLoss[] = []
+  readonly #unrecorded: UnrecordedLosses
   #isBusy = false
   readonly #waiting: (() => void)[] = []
   #snapshotWait: { position: number; untilMs: number; done(isWritten: boolean): void } | undefined
   #onReplaced = (_rejection: string): void => {}
-  #recordAtMs = 0
   #givenUpCount = 0
 
   constructor(context: Context, report: Report, sliced: SlicedRequests) {
     this.#context = context
     this.#report = report
     this.#sliced = sliced
+    this.#unrecorded = new UnrecordedLosses(context)
     const giveUp = (request: BrokerRequest) => this.#alone(this.#handle(request))
     function* handler(request: BrokerRequest): Steps<Response> {
       return yield* giveUp(request)
@@ -68,7 +60,7 @@ export class EntryRepair implements BrokerService {
 
   get nextMs(): number {
     if (this.#isBusy) return this.#snapshotWait?.untilMs ?? Number.POSITIVE_INFINITY
-    let nextMs = this.#mayRecord ? this.#recordAtMs : Number.POSITIVE_INFINITY
+    let nextMs = this.#unrecorded.nextMs
     for (const entry of this.#entries) nextMs = Math.min(nextMs, this.#retryAtMs(entry))
     return nextMs
   }
@@ -114,10 +106,6 @@ export class EntryRepair implements BrokerService {
     samples.add('ringledger_damage_given_up_total', this.#givenUpCount)
   }
 
-  get #mayRecord(): boolean {
-    return this.#unrecorded.length > 0 && this.#context.role.serving
-  }
-
   #retryAtMs({ position }: UnrepairedEntry): number {
     return this.#attempts.get(position)?.retryAtMs ?? 0
   }
@@ -143,7 +131,7 @@ export class EntryRepair implements BrokerService {
   }
 
   *#work(nowMs: number): Steps<undefined> {
-    yield* this.#record()
+    yield* this.#unrecorded.record()
     const [entry] = this.#entries.toSorted(
       (left, right) => this.#retryAtMs(left) - this.#retryAtMs(right),
     )
@@ -208,7 +196,7 @@ export class EntryRepair implements BrokerService {
     if (!extBool(ext, 'confirm', false) || (mayHaveCopy && !extBool(ext, 'force', false)))
       return respond({ outcome: 'unchanged', ...found })
     yield* this.#giveUp(loss, endPosition)
-    return respond({ outcome: 'givenUp', ...found, isRecorded: this.#unrecorded.length === 0 })
+    return respond({ outcome: 'givenUp', ...found, isRecorded: this.#unrecorded.isEmpty })
   }
 
   #require(position: number): UnrepairedEntry {
@@ -245,9 +233,9 @@ export class EntryRepair implements BrokerService {
       'disk.entry_given_up',
       { position },
     )
-    this.#unrecorded.push(loss)
+    this.#unrecorded.add(loss)
     yield* dropUnits(this.#context, loss)
-    yield* this.#record()
+    yield* this.#unrecorded.record()
   }
 
   *#awaitSnapshot(position: number): Steps {
@@ -258,17 +246,5 @@ export class EntryRepair implements BrokerService {
     const reason =
       'the entry was not given up: a snapshot of the tables has not committed; try again'
     if (!isWritten) throw new RequestError(ResponseCode.SERVICE_NOT_AVAILABLE, reason)
-  }
-
-  *#record(): Steps {
-    try {
-      while (this.#mayRecord) {
-        yield* recordGaps(this.#context, this.#unrecorded[0] as EntryLoss)
-        if (this.#mayRecord) countEntryLoss(this.#context, this.#unrecorded.shift() as EntryLoss)
-      }
-    } catch (error) {
-      if (!(error instanceof RequestError || error instanceof LedgerError)) throw error
-      this.#recordAtMs = this.#context.clock.monotonicMs() + RETRY_MS.afterFailure
-    }
   }
 }
