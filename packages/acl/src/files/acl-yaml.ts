@@ -90,16 +90,25 @@ class AclFileReader {
     })
   }
 
+  /** Comments may be in a code page. A visit of the tree would be quadratic in its depth. */
+  #checkEncoding(): void {
+    if (!isMisdecoded(this.#source)) return
+    const { CST, Lexer } = this.#yaml
+    let [line, previous] = [1, '']
+    for (const token of new Lexer().lex(this.#source)) {
+      const isComment = token.startsWith('#') && previous !== CST.SCALAR
+      previous = token
+      if (!isComment && isMisdecoded(token)) {
+        this.#problems.push(`${this.#path}:${line}: the line ${NOT_UTF8}`)
+      }
+      line += token.split('\n').length - 1
+    }
+  }
+
   read(): AclFile {
     const { errors, warnings } = this.#document
     const lines = this.#source.split('\n')
-    this.#yaml.visit(this.#document, {
-      Scalar: (_, { value, range }) => {
-        if (!isMisdecoded(String(value))) return
-        const { line } = this.#lines.linePos(range?.[0] ?? 0)
-        this.#problems.push(`${this.#path}:${line}: the line ${NOT_UTF8}`)
-      },
-    })
+    this.#checkEncoding()
     for (const { message, pos } of [...errors, ...warnings]) {
       const { line } = this.#lines.linePos(pos[0])
       const advice = adviceFor(lines[line - 1] ?? '')
