@@ -556,11 +556,12 @@ export const CORE: Bug[] = bugSet('core', { oracle: 'broker', seeds: 40 }, [
   {
     name: 'snapshot-revives-queue',
     breaks: 'a snapshot that is written while a topic is deleted brings its queue back',
-    suits: (seed) =>
-      FAILOVERS(seed) &&
-      seed.broker.mappedFileSizeCommitLog === 16_384 &&
-      seed.maxDelaySlots === 2 &&
-      limitOf(seed, 'PART_CHARACTERS') === 1_024,
+    oracle: 'test',
+    seeds: 1,
+    test: [
+      'packages/broker/src/service/storage/retention/snapshot-writer.test.ts',
+      'a snapshot that begins while a topic is being deleted',
+    ],
     edits: [
       [
         'packages/broker/src/service/storage/retention/snapshot-writer.ts',

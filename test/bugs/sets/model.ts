@@ -92,6 +92,12 @@ export const MODEL: Bug[] = bugSet('model', { oracle: 'model', seeds: 200 }, [
   {
     name: 'history-loses-retries',
     breaks: 'the retry topic of a topic with a history has none',
+    oracle: 'test',
+    seeds: 1,
+    test: [
+      'packages/broker/src/service/storage/tier/history-retries.test.ts',
+      'POP retries outlive the local log',
+    ],
     edits: [
       [
         'packages/broker/src/service/consuming/pop/redelivery/redelivery.ts',
