@@ -68,9 +68,18 @@ export class Reader {
   readonly path: Path
   readonly #applications: Applications
   readonly #names: { topic: string; group: string }
+  /** Shows the message at an offset of the consumer group's POP retry topic. */
+  readonly #showRetry: (offset: number) => Promise<string>
   #allowed = 0
 
-  constructor(applications: Applications, path: Path, topic: string, group: string) {
+  constructor(
+    applications: Applications,
+    path: Path,
+    topic: string,
+    group: string,
+    showRetry: (offset: number) => Promise<string>,
+  ) {
+    this.#showRetry = showRetry
     this.path = path
     this.#applications = applications
     this.#names = { topic, group }
@@ -137,7 +146,12 @@ export class Reader {
       if (original === undefined) continue
       // A redelivery is a copy in the retry topic, and gRPC has no offset id.
       const place = this.path === 'grpc' ? ['offset'] : ['queue', 'offset', 'offsetMessageId']
-      const names = ['topic', 'key', 'messageId', 'crc', ...(got.times === 0 ? place : [])]
+      // One that counts no attempt looks like a first delivery, except for its offset.
+      const isUncounted = this.path === 'grpc' && got.times === 0 && got.offset !== original.offset
+      const isCopy =
+        got.times > 0 ||
+        (isUncounted && (await this.#showRetry(got.offset)).includes(original.messageId))
+      const names = ['topic', 'key', 'messageId', 'crc', ...(isCopy ? [] : place)]
       const seen = this.path === 'grpc' ? { ...got, crc: crc32(got.body) } : got
       assert.deepEqual(factsOf(seen, names), factsOf(original, names), this.group)
     }

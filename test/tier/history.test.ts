@@ -118,7 +118,9 @@ async function newReader(path: Path, topic: string, name: string, fromMs?: numbe
   const timeMs = fromMs ?? (path === 'grpc' ? 0 : undefined)
   if (timeMs !== undefined)
     await applications.call('reset', { user: 'admin', topic, group, timeMs })
-  const reader = new Reader(applications, path, topic, group)
+  const retries = ['-t', `%RETRY%${group}_${topic}`, '-b', cluster.name, '-i', '0']
+  const showRetry = (offset) => operator.mqadmin('queryMsgByOffset', ...retries, '-o', `${offset}`)
+  const reader = new Reader(applications, path, topic, group, showRetry)
   readers.push(reader)
   return reader
 }
