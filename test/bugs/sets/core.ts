@@ -621,8 +621,12 @@ export const CORE: Bug[] = bugSet('core', { oracle: 'broker', seeds: 40 }, [
   {
     name: 'send-not-returned',
     breaks: 'a send fails if a leadership transfer begins while the broker thread has it',
-    from: 500_000,
-    suits: ROLLS,
+    oracle: 'test',
+    seeds: 1,
+    test: [
+      'packages/broker/src/service/returned-sends.test.ts',
+      'a send that meets a leadership transfer is dispatched',
+    ],
     edits: [['packages/broker/src/service/create-context.ts', 'response.isMisdirected', 'false']],
   },
   {
