@@ -29,6 +29,8 @@ import org.apache.rocketmq.client.apis.message.MessageBuilder;
 import org.apache.rocketmq.client.apis.message.MessageView;
 import org.apache.rocketmq.client.apis.producer.Producer;
 import org.apache.rocketmq.client.apis.producer.SendReceipt;
+import org.apache.rocketmq.client.apis.producer.Transaction;
+import org.apache.rocketmq.client.apis.producer.TransactionResolution;
 import org.apache.rocketmq.client.java.message.MessageViewImpl;
 import org.apache.rocketmq.shaded.io.grpc.StatusRuntimeException;
 
@@ -51,6 +53,8 @@ public final class GrpcDriver {
   private final Map<String, PushConsumer> pushing = new ConcurrentHashMap<>();
   /** By key. */
   private final Map<String, MessageView> received = new ConcurrentHashMap<>();
+  /** By the key of their message. */
+  private final Map<String, Transaction> transactions = new ConcurrentHashMap<>();
 
   private GrpcDriver(String endpoint) {
     ClientConfigurationBuilder builder =
@@ -91,6 +95,15 @@ public final class GrpcDriver {
         case "send":
           send(values);
           break;
+        case "begin":
+          begin(values.get("topic"), values.get("key"));
+          break;
+        case "commit":
+          transactions.get(values.get("key")).commit();
+          break;
+        case "rollback":
+          transactions.get(values.get("key")).rollback();
+          break;
         case "receive":
           end = ",\"count\":" + receive(values) + "}";
           break;
@@ -124,9 +137,19 @@ public final class GrpcDriver {
         PROVIDER.newProducerBuilder()
             .setClientConfiguration(configuration)
             .setTopics(topic)
+            .setTransactionChecker(message -> TransactionResolution.UNKNOWN)
             .build();
     producers.put(topic, producer);
     return producer;
+  }
+
+  /** Sends a message in a transaction that stays open. */
+  private void begin(String topic, String key) throws ClientException {
+    Producer producer = again(() -> producerOf(topic));
+    Transaction transaction = producer.beginTransaction();
+    MessageBuilder builder = PROVIDER.newMessageBuilder().setTopic(topic).setKeys(key).setTag("A");
+    producer.send(builder.setBody(key.getBytes(StandardCharsets.UTF_8)).build(), transaction);
+    transactions.put(key, transaction);
   }
 
   /** The messages `prefix-0` to `prefix-(count-1)`, one after the other. */
