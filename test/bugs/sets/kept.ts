@@ -112,11 +112,7 @@ export const KEPT: Bug[] = bugSet('kept', { oracle: 'test' }, [
   {
     name: 'moved-half-not-found',
     breaks: 'a commit that names the first position of a moved half message has no effect',
-    oracle: 'broker',
-    from: 15_000,
-    seeds: 6,
-    suits: DELETES_OFTEN,
-    failure: /is lost|late commits deliver/,
+    test: [MOVES, 'a producer ends its transaction by the first position'],
     edits: [
       [
         `${TRANSACTIONS}/half-message.ts`,
