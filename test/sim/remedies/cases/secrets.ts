@@ -7,6 +7,7 @@ import {
   SUPERSEDED_NAMESPACE,
 } from '@ringledger/protocol'
 import { loadNameServerConfig } from '../../../../packages/config/src/name-server-config.ts'
+import { awaitNoProblem } from '../../broker/environment.ts'
 import { ADMIN, APPLICATION } from '../../broker/settings.ts'
 import { Client } from '../../clients/script-client.ts'
 import type { Broker } from '../../model/cluster.ts'
@@ -55,6 +56,12 @@ async function restartNameServers(drill: Drill, keys: Keys): Promise<void> {
 
 async function restartBrokers(drill: Drill, keys: Keys): Promise<void> {
   for (const node of [...drill.broker.nodes, ...drill.other.nodes]) {
+    // As in the manual. After so many kills, `doctor` would rightly report crashes.
+    const { process } = node
+    node.stopInOrder(Number.POSITIVE_INFINITY)
+    await awaitNoProblem(drill.cluster.loop, () =>
+      node.process === process ? 'it stays' : undefined,
+    )
     await drill.restart(node, { ...keys, authorizationEnabled: true })
     await checkService(drill)
   }
