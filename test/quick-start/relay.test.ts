@@ -34,7 +34,7 @@ test('with --relay, sends need the relay, and outlive the leader', async (contex
 
   assert.match(await succeeds(run('kill', 'relay')), /restart relay/)
   assert.equal((await send('rejected')).code, 1)
-  assert.match((await mqadmin('doctor', '--wait', '0')).stdout, /start ringledger relay/)
+  assert.match((await mqadmin('doctor', '--wait', '0')).stdout, /does not reach RaftNode00/)
   await succeeds(run('restart', 'relay'))
 
   await succeeds(run('kill', 'leader'))

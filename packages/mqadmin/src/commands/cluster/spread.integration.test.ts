@@ -176,7 +176,11 @@ test('keyed topics are skipped or rejected, and the others are named beforehand'
 
 /** The simulation runs --ordered with brokers that can pause. */
 /** Moves the ordered topic Listed from `a` to `b`, and advances the time whenever it waits. */
-async function spreadInOrder(context: TestContext, cluster: FakeCluster): Promise<string> {
+async function spreadInOrder(
+  context: TestContext,
+  cluster: FakeCluster,
+  onLine = (_line: string) => {},
+): Promise<string> {
   await cluster.run('updateOrderConf', '-t', 'Listed', '-m', 'put', '-v', 'a:8')
   const admin = new Admin(nameServersFrom(cluster.nameServerAddress, {}))
   context.after(() => admin.close())
@@ -185,6 +189,7 @@ async function spreadInOrder(context: TestContext, cluster: FakeCluster): Promis
   timers.enable({ apis: ['setTimeout'] })
   context.mock.method(performance, 'now', () => nowMs)
   const write = (line: string): void => {
+    onLine(line)
     if (!/waiting for|retrying/.test(line)) return
     nowMs += 20_000
     setImmediate(() => timers.tick(2_000))
@@ -205,6 +210,39 @@ test('--ordered says so when a broker group cannot pause its sends', async (cont
   assert.ok(added.requests.every(({ body }) => !body.includes('paused')))
   const { out } = await cluster.run('updateOrderConf', '-t', 'Listed', '-m', 'get')
   assert.match(out, /Listed: a:8;b:8/)
+})
+
+test('--ordered moves no key before the backlog is consumed', async (context) => {
+  const cluster = await start(context)
+  const topics: Topics = {}
+  const queue = JSON.stringify({ brokerName: 'a', queueId: 0, topic: 'Listed' })
+  const stats: BrokerHandler = () => {
+    const offsetTable = { [queue]: { brokerOffset: 5, consumerOffset: 0 } }
+    return { code: SUCCESS, body: jsonBody({ offsetTable }) }
+  }
+  const old = new Map(handlers({ Listed: PLAIN }, ['G']))
+  old.set(RequestCode.GET_CONSUME_STATS, stats)
+  old.set(RequestCode.GET_CONSUMER_CONNECTION_LIST, () => ({
+    code: SUCCESS,
+    body: jsonBody({ connectionSet: [], messageModel: 'CLUSTERING' }),
+  }))
+  const added = new Map(handlers(topics, []))
+  added.set(
+    RequestCode.GET_CONSUMER_CONNECTION_LIST,
+    old.get(RequestCode.GET_CONSUMER_CONNECTION_LIST),
+  )
+  added.set(RequestCode.GET_CONSUME_STATS, () => ({
+    code: SUCCESS,
+    body: jsonBody({ offsetTable: {} }),
+  }))
+  await cluster.addBroker('a', 0, ['Listed'], [...old])
+  await cluster.addBroker('b', 0, ['Listed'], [...added])
+  const stopAtBacklog = (line: string): void => {
+    if (line.includes('5 messages for G')) throw new Error('it waits for G')
+  }
+  await assert.rejects(spreadInOrder(context, cluster, stopAtBacklog), /it waits for G/)
+  context.mock.timers.reset()
+  assert.notEqual(topics.Listed?.perm, 6)
 })
 
 test('--ordered waits for a broker group whose leader has become a follower', async (context) => {
