@@ -80,7 +80,7 @@ export const abandonedTransactions: AdminCommand<Options> = {
 }
 
 /**
- * Goes on until the list has nothing further, because transactions may move to its end meanwhile.
+ * Continues until the list has no more entries, because transactions may move to its end meanwhile.
  * Those that were seen are left out there, also if they were resumed and abandoned again.
  */
 async function* pagesAt(

@@ -205,7 +205,7 @@ export class Retention implements BrokerService {
   }
 
   /**
-   * Under a leader that deletes unconsumed messages, the kept position stands still. A follower
+   * Under a leader that deletes unconsumed messages, the kept position stalls. A follower
    * then keeps them only while it has the space.
    */
   get #keeps(): boolean {
