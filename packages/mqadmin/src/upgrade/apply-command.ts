@@ -9,7 +9,7 @@ import { readBrokerConfig } from '@ringledger/config'
 import { systemEnvironment } from '@ringledger/config/environment'
 import { type KeptSettings, safeSettings } from '@ringledger/migration'
 import { formatPeers, parsePeers } from '@ringledger/settings'
-import { type Command, Option } from 'commander'
+import type { Command } from 'commander'
 import { UsageError } from '../client/errors.ts'
 import { type AdminIo, show, type View } from '../client/view.ts'
 import { type BrokerGroupKeys, unifiedDiff, withBrokerGroup } from './broker-conf-edit.ts'
@@ -70,8 +70,6 @@ export function addApply(upgrade: Command, io: AdminIo, exit: (code: number) => 
     .option('--witness <ids>', 'dLegerWitnesses: the peers that keep only the newest messages')
   for (const { flags, description } of KEEP_OPTIONS) command.option(flags, description)
   command
-    // It asks for what is now the default.
-    .addOption(new Option('--keep-unexpired').hideHelp().conflicts('keepRetention'))
     .option('--write', 'write the file and keep a backup of the old one')
     .option('--json', 'print one JSON document')
     .description('Convert the configuration of a Master or Slave into that of a Raft replica.')

@@ -114,7 +114,6 @@ test('apply replaces the settings that lose messages, unless an option keeps the
   }
   for (const text of [unset, apaches]) {
     await check(text, [], ['SYNC_FLUSH', 'false'], sets)
-    await check(text, ['--keep-unexpired'], ['SYNC_FLUSH', 'false'], sets)
     await check(text, ['--keep-flush'], ['ASYNC_FLUSH', 'false'], [keeps[0], sets[1]])
     await check(text, ['--keep-retention'], ['SYNC_FLUSH', 'true'], [sets[0], keeps[1]])
     await check(text, both, ['ASYNC_FLUSH', 'true'], keeps)
