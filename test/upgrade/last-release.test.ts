@@ -1,6 +1,6 @@
 /** A rolling upgrade under load, after which the replicas have a bucket. Nothing may be lost. */
 import assert from 'node:assert/strict'
-import { appendFileSync, mkdirSync } from 'node:fs'
+import { appendFileSync, chmodSync, mkdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { readIdentity } from '@ringledger/io'
@@ -37,7 +37,9 @@ test('a rolling upgrade from the last release loses nothing, and keeps the group
     await load.more(SOME)
     appendFileSync(join(cluster.directory, `${id}.conf`), bucket)
     upgraded.add(id)
+    chmodSync(cluster.storeOf(id), 0o755)
     await cluster.restart(id)
+    assert.equal(statSync(cluster.storeOf(id)).mode & 0o777, 0o700)
     await load.more(SOME)
   }
   const identityOf = (selfId: string) => {

@@ -6,6 +6,7 @@
  * For configuration files and the migration of Apache's stores. Code that runs in the simulation
  * uses `Disk` of @ringledger/io instead.
  */
+
 import {
   accessSync,
   chownSync,
@@ -26,6 +27,7 @@ import { dirname, isAbsolute, relative, sep } from 'node:path'
 import { LedgerError } from '../errors.ts'
 import { retryWhileInUse, SYNC_ONLY_FLAGS } from '../platform.ts'
 import { withDescriptor } from './descriptors.ts'
+import { PRIVATE_FILE } from './private-files.ts'
 
 /** Whether a call failed for lack of space, which an operator can free. */
 export function isNoSpace(error: unknown): boolean {
@@ -115,12 +117,12 @@ export function syncDirectory(path: string): void {
 
 /**
  * Writes a whole file. Its bytes are durable on return, its name only after `syncDirectory`. `mode`
- * sets its permissions, whatever the umask; without it an existing file keeps its own.
+ * sets its permissions, whatever the umask; without it a new file is private.
  * @throws LedgerError DISK_FULL or DISK_FAILED; any part may have been written
  */
 function writeSynced(path: string, bytes: Buffer, mode?: number): void {
   const what = `write of ${path}`
-  const descriptor = onDisk(what, () => openSync(path, 'w', mode))
+  const descriptor = onDisk(what, () => openSync(path, 'w', mode ?? PRIVATE_FILE))
   try {
     writeFully(descriptor, bytes, 0, bytes.length, 0, what)
     onDisk(what, () => {

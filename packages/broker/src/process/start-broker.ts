@@ -1,5 +1,5 @@
 /** Starts one replica of a broker group from the main thread: a data replica, or a witness. */
-import type { DebugSink, LogSink } from '@ringledger/base'
+import { type DebugSink, type LogSink, makePrivate, onDisk } from '@ringledger/base'
 import { ResponseCode } from '@ringledger/protocol'
 import { isPlain, isWitness, type NodeSettings } from '@ringledger/settings'
 import type { ChangeBrokerGroups } from '../shared/broker-group-changes.ts'
@@ -29,6 +29,7 @@ export async function startBroker(
   changeGroups: ChangeBrokerGroups = rejectChange,
   debugLog?: DebugSink,
 ): Promise<RunningBroker> {
+  makeStorePrivate(settings)
   const place = ++replicasStarted
   const start: StartReplica = async (own, onSuperseded) => {
     // Imported here, so that a witness does not spend memory on the code of a broker.
@@ -53,6 +54,18 @@ export async function startBroker(
   const replica = new FenceableReplica(settings, log, place, start)
   await replica.start()
   return replica
+}
+
+/** An earlier release, Apache's broker or an operator may have created these directories. */
+function makeStorePrivate(settings: NodeSettings): void {
+  const { storePathRootDir, storePathDLedgerCommitLog, storePathCommitLog } = settings
+  for (const path of [
+    storePathRootDir,
+    storePathDLedgerCommitLog,
+    ...storePathCommitLog.split(','),
+  ]) {
+    onDisk(`restriction of ${path} to its owner`, () => makePrivate(path))
+  }
 }
 
 async function rejectChange(): ReturnType<ChangeBrokerGroups> {

@@ -6,17 +6,8 @@ import type { BrokerConfig } from '@ringledger/config'
 import { withPreferredLeader } from '@ringledger/config'
 import { firstAddress } from '@ringledger/config/environment'
 import { describeTls } from '@ringledger/config/tls'
-import type { NodeSettings } from '@ringledger/settings'
 import type { Logger } from '../log.ts'
 import { AdvertisedHost } from './advertised-host.ts'
-import { restrictDirectory } from './store-permissions.ts'
-
-function keepToOwner({ access, ...paths }: NodeSettings): void {
-  if (access === undefined) return
-  process.umask(0o077)
-  restrictDirectory(paths.storePathRootDir)
-  restrictDirectory(paths.storePathDLedgerCommitLog)
-}
 
 export type StartBroker = typeof import('@ringledger/broker').startBroker
 
@@ -45,7 +36,6 @@ export class BrokerGroup {
    */
   async start(onWaits?: () => void, changeGroups?: ChangeBrokerGroups): Promise<RunningBroker> {
     const { settings } = this.config
-    keepToOwner(settings)
     const host = new AdvertisedHost(settings.brokerIP1, firstAddress(), this.#log)
     const brokerIP1 = await host.find()
     const broker = await this.#startBroker(

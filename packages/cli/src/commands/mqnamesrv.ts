@@ -1,6 +1,6 @@
 /** `mqnamesrv`: runs a name server until a signal stops it. */
 import { dirname } from 'node:path'
-import { LedgerError, logEvent, makeDirectory, sinkOf } from '@ringledger/base'
+import { LedgerError, logEvent, makeDirectory, makePrivate, sinkOf } from '@ringledger/base'
 import { loadNameServerConfig } from '@ringledger/config/name-server'
 import { describeTls } from '@ringledger/config/tls'
 import { runNameServer } from '@ringledger/name-server'
@@ -35,6 +35,7 @@ async function start(config: ReturnType<typeof loadNameServerConfig>): Promise<v
   sayRelease(log)
   for (const line of config.warnings) logEvent(sinkOf(log), line, 'config.warning')
   makeConfigDirectory(dirname(config.options.kvConfigPath))
+  makePrivate(config.options.kvConfigPath)
   const server = await runNameServer({ ...config.options, log })
   closeOnSignals(server, log)
   if (config.options.tls !== undefined) log.info({}, describeTls(config.options.tls))

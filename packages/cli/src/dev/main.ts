@@ -2,13 +2,14 @@
  * `ringledger dev`: runs a broker for development and tests until it is stopped. Invariants: stdout
  * has nothing but the addresses; temporary data is deleted at every exit that the process can see.
  */
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import {
   allowRelease,
   keepMemorySmall,
   LedgerError,
+  makeDirectory,
   releaseText,
   steadyHeapGrowth,
 } from '@ringledger/base'
@@ -66,7 +67,7 @@ async function whenStopped({ stopOnEof }: DevOptions): Promise<void> {
 function dataDirectory(given: string | undefined): string {
   try {
     if (given !== undefined) {
-      mkdirSync(given, { recursive: true })
+      makeDirectory(given)
       return resolve(given)
     }
     const directory = mkdtempSync(join(tmpdir(), 'ringledger-dev-'))

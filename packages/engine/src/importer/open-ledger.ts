@@ -7,6 +7,8 @@ import {
   asLedgerError,
   LedgerError,
   logEvent,
+  makePrivate,
+  onDisk,
   startWorker,
   whenEnded,
   workerUrl,
@@ -142,7 +144,9 @@ async function open(
   program: Program,
 ): Promise<LedgerHandle> {
   rejectPartialRestore(settings.store)
-  const { lockPath } = storeLayout(settings.store)
+  const { directory, lockPath } = storeLayout(settings.store)
+  // Not `rootDirectory`, which the application may use for other files too.
+  onDisk(`restriction of ${directory} to its owner`, () => makePrivate(directory))
   await waitForHolder(lockPath, (line) =>
     logEvent(log, line, 'disk.store_locked', { path: lockPath }),
   )

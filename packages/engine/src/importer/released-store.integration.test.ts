@@ -1,8 +1,11 @@
 /** Stores that releases wrote after membership changes, with the programs in `testdata`. */
+
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
+import { chmodSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
+import { IS_WINDOWS } from '@ringledger/base'
 import { NodeDisk, openStore, readIdentity } from '@ringledger/io'
 import { Servers, textsOf } from './servers-fake.ts'
 
@@ -67,6 +70,18 @@ test('a store of format 3 serves its whole log, and takes new entries', async (t
   const ledger = await servers.start('n0', { directory: servers.directory('alone'), ...SIZES })
   await ledger.append(Buffer.from('upgraded'))
   assert.deepEqual(await textsOf(ledger), [...TEXTS, 'upgraded'])
+})
+
+test('an old store is closed to other users, and the directory around it is not', {
+  skip: IS_WINDOWS && 'Windows has no modes',
+}, async (t) => {
+  const servers = await unpacked(t, 'store-d207757')
+  const directory = servers.directory('alone')
+  const paths = [directory, join(directory, 'dledger-n0')]
+  for (const path of paths) chmodSync(path, 0o755)
+  await servers.start('n0', { directory, ...SIZES })
+  const modes = paths.map((path) => statSync(path).mode & 0o777)
+  assert.deepEqual(modes, [0o755, 0o700])
 })
 
 test('the replicas of format 4 keep their logs, and know which of them is the witness', async (t) => {

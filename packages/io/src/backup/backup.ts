@@ -10,7 +10,7 @@ import { existsSync, mkdirSync } from 'node:fs'
 import { rename, rm } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
 import { setTimeout as pauseFor } from 'node:timers/promises'
-import { isWithin, LedgerError } from '@ringledger/base'
+import { isWithin, LedgerError, makeDirectory, PRIVATE_DIRECTORY } from '@ringledger/base'
 import { ENTRY_HEADER_BYTES, entryIndex, entryMagic, MAGIC_NORMAL } from '@ringledger/protocol'
 import { NodeDisk } from '../disk/disk-node.ts'
 import { type StoreConfig, type StoreLayout, storeLayout } from '../files/config.ts'
@@ -18,7 +18,6 @@ import { checkLog } from './check-log.ts'
 import {
   copyFile,
   Meter,
-  PRIVATE_DIRECTORY,
   type TransferOptions,
   throwIfAborted,
   withDiskErrors,
@@ -142,7 +141,7 @@ function claimTarget(to: string, layout: StoreLayout): void {
     const hint = isInterrupted ? ', or delete it if it is left from an interrupted backup' : ''
     throw new LedgerError('BAD_REQUEST', `${to} is not empty; choose a new directory${hint}`)
   }
-  mkdirSync(to, { recursive: true, mode: PRIVATE_DIRECTORY })
+  makeDirectory(to)
   // Fails if another backup has claimed the directory since the check.
   mkdirSync(join(to, Part.LOG), PRIVATE_DIRECTORY)
 }
@@ -248,7 +247,7 @@ async function copySnapshot(
   let meter: Meter
   const files: BackupFile[] = []
   const pathOf = (part: Part, name: string): string => {
-    mkdirSync(join(to, part), { recursive: true, mode: PRIVATE_DIRECTORY })
+    makeDirectory(join(to, part))
     return join(to, part, name)
   }
   const copy = async (part: Part, segments: OpenSegments): Promise<void> => {

@@ -6,13 +6,10 @@ import { createHash } from 'node:crypto'
 import { fsync, read, readSync } from 'node:fs'
 import { type FileHandle, open } from 'node:fs/promises'
 import { promisify } from 'node:util'
-import { LedgerError } from '@ringledger/base'
+import { LedgerError, PRIVATE_FILE } from '@ringledger/base'
 import { hasNoSpaceCode } from '../disk/disk.ts'
 
 export const CHUNK_BYTES: number = 1024 ** 2
-/** Logs and tables of a broker contain the secrets of its users. */
-export const PRIVATE_FILE = 0o600
-export const PRIVATE_DIRECTORY = 0o700
 /** Limits dirty pages, whose writeback would delay the syncs of a replica on the same disk. */
 const SYNC_EVERY_BYTES: number = 64 * 1024 ** 2
 

@@ -7,15 +7,8 @@ import { close, closeSync, fstatSync, openSync, renameSync } from 'node:fs'
 import { open, rename, rm } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { crc32 } from 'node:zlib'
-import { LedgerError, retryWhileInUse, syncDirectory } from '@ringledger/base'
-import {
-  PRIVATE_FILE,
-  readAsync,
-  readFully,
-  syncAsync,
-  withDiskErrors,
-  writeFully,
-} from './copy-file.ts'
+import { LedgerError, PRIVATE_FILE, retryWhileInUse, syncDirectory } from '@ringledger/base'
+import { readAsync, readFully, syncAsync, withDiskErrors, writeFully } from './copy-file.ts'
 import { ifPresent } from './open-segments.ts'
 
 export const SNAPSHOT_FILE = 'ringledger-snapshot'

@@ -29,6 +29,7 @@ import {
   IS_WINDOWS,
   LedgerError,
   makeDirectory,
+  PRIVATE_FILE,
   retryWhileInUse,
   SYNC_ONLY_FLAGS,
   SYNCED_WRITE_FLAG,
@@ -236,8 +237,8 @@ export class NodeDisk implements Disk {
     this.#reclaimer = reclaimer
   }
 
-  open(path: string, mode: OpenMode, permissions = 0o644): DiskFile {
-    const descriptor = attempt('open', path, () => openSync(path, OPEN_FLAGS[mode], permissions))
+  open(path: string, mode: OpenMode): DiskFile {
+    const descriptor = attempt('open', path, () => openSync(path, OPEN_FLAGS[mode], PRIVATE_FILE))
     return mode === OpenMode.WRITE_SYNCED && SYNCED_WRITE_FLAG === undefined
       ? new SyncAfterWriteFile(path, descriptor)
       : new NodeDiskFile(path, descriptor)

@@ -145,8 +145,8 @@ export interface Disk {
   readonly bootId?: string
   /** For a disk that knows them without a probe. */
   nameRules?(): NameRules | undefined
-  /** `permissions`: of a file that is created, 0o644 by default. */
-  open(path: string, mode: OpenMode, permissions?: number): DiskFile
+  /** Only its owner can read a file that is created. */
+  open(path: string, mode: OpenMode): DiskFile
   /** Opens an existing file for direct writes; undefined if they are not supported. */
   openDirect(path: string): DirectFile | undefined
   exists(path: string): boolean

@@ -33,6 +33,7 @@ import {
   IS_LINUX,
   isKnownClosed,
   LedgerError,
+  PRIVATE_FILE,
   retryWhileInUse,
   withDescriptor,
 } from '@ringledger/base'
@@ -113,7 +114,7 @@ function writeSpare(path: string, unique: string, text: string): number {
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
   }
-  const file = openSync(unique, constants.O_RDWR | constants.O_CREAT)
+  const file = openSync(unique, constants.O_RDWR | constants.O_CREAT, PRIVATE_FILE)
   try {
     writeSync(file, text, 0)
     ftruncateSync(file, Buffer.byteLength(text))

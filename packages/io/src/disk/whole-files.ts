@@ -70,8 +70,8 @@ export function replaceFile(disk: Disk, path: string, bytes: Uint8Array): void {
  * Like `replaceFile`; the previous text stays as `.bak`, as with Apache's config files. Creates the
  * directory if necessary.
  */
-export function replaceText(disk: Disk, path: string, text: string, permissions?: number): void {
-  for (const _ of replaceTextInSteps(disk, path, [Buffer.from(text)], permissions));
+export function replaceText(disk: Disk, path: string, text: string): void {
+  for (const _ of replaceTextInSteps(disk, path, [Buffer.from(text)]));
 }
 
 /**
@@ -82,15 +82,14 @@ export function* replaceTextInSteps(
   disk: Disk,
   path: string,
   pieces: readonly [Uint8Array, ...Uint8Array[]],
-  permissions?: number,
 ): Generator<undefined, void> {
   disk.makeDirectory(dirname(path))
-  const draft = yield* writeDraftInSteps(disk, path, pieces, permissions)
+  const draft = yield* writeDraftInSteps(disk, path, pieces)
   if (disk.exists(path)) disk.rename(path, `${path}.bak`)
   else {
     // The first text gets a backup, too: the file may be corrupted before it is ever replaced.
     disk.rename(draft, `${path}.bak`)
-    yield* writeDraftInSteps(disk, path, pieces, permissions)
+    yield* writeDraftInSteps(disk, path, pieces)
   }
   disk.rename(draft, path)
   disk.syncDirectory(dirname(path))
@@ -100,9 +99,8 @@ function* writeDraftInSteps(
   disk: Disk,
   path: string,
   [first, ...rest]: readonly [Uint8Array, ...Uint8Array[]],
-  permissions?: number,
 ): Generator<undefined, string> {
-  const draft = writeDraft(disk, path, first, permissions)
+  const draft = writeDraft(disk, path, first)
   let position = first.length
   for (const piece of rest) {
     yield
@@ -144,10 +142,10 @@ export function readText<Value>(
 }
 
 /** A draft that a crash left is removed first: it may have other permissions. */
-function writeDraft(disk: Disk, path: string, bytes: Uint8Array, permissions?: number): string {
+function writeDraft(disk: Disk, path: string, bytes: Uint8Array): string {
   const draft = `${path}.tmp`
   if (disk.exists(draft)) disk.remove(draft)
-  const file = disk.open(draft, OpenMode.CREATE, permissions)
+  const file = disk.open(draft, OpenMode.CREATE)
   try {
     file.writeAt(bytes, 0, bytes.length, 0)
     file.syncMetadata()

@@ -4,10 +4,10 @@
  * same call resumes the run; `cancelAdoption` undoes it during the copy phase. Until then a marker
  * file prevents brokers from starting.
  */
-import { cpSync, existsSync, mkdirSync, readdirSync, renameSync, rmSync, statSync } from 'node:fs'
+import { cpSync, existsSync, readdirSync, renameSync, rmSync, statSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { isWithin, LedgerError, shellWord, syncDirectory } from '@ringledger/base'
+import { isWithin, LedgerError, makeDirectory, shellWord, syncDirectory } from '@ringledger/base'
 import { expiredQueueEnds, saveQueueEnds } from '@ringledger/plain-log'
 import xxhash from 'xxhash-wasm'
 import type { StoreReport } from '../check/report.ts'
@@ -139,7 +139,7 @@ async function copyAll(
     marker.write({ from: paths.from, stamp, state, files: done })
   }
   note('copying')
-  mkdirSync(paths.log + NEW, { recursive: true })
+  makeDirectory(paths.log + NEW)
   removeOthers(paths.log + NEW, done)
   const { create64 } = await xxhash()
   const totalBytes = 2 * sizeOf(files)
@@ -238,6 +238,8 @@ function copyTables(paths: AdoptPaths): void {
   rmSync(there, { recursive: true, force: true })
   const tables = tablesToCopy(paths)
   if (tables === undefined) return
+  // The copies keep the modes of their originals.
+  makeDirectory(there)
   cpSync(tables, there, {
     recursive: true,
     preserveTimestamps: true,

@@ -1,6 +1,6 @@
 /** Copies one file and verifies the copy: it is synced, read back and compared by digest. */
 import { closeSync, fstatSync, fsyncSync, futimesSync, openSync, readSync } from 'node:fs'
-import { LedgerError, onSync, writeFully } from '@ringledger/base'
+import { LedgerError, onSync, PRIVATE_FILE, writeFully } from '@ringledger/base'
 import type { XXHash } from 'xxhash-wasm'
 import { hex } from '../check/file-scan.ts'
 import type { CopiedFile } from './marker.ts'
@@ -19,7 +19,7 @@ export async function copyVerified(
   bytesDone: (bytes: number) => Promise<void>,
 ): Promise<CopiedFile> {
   const source = openSync(from, 'r')
-  const target = openSync(to, 'w+')
+  const target = openSync(to, 'w+', PRIVATE_FILE)
   try {
     const { size, mtimeMs, atimeMs } = fstatSync(source)
     const chunk = Buffer.allocUnsafe(CHUNK_BYTES)

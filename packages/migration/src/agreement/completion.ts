@@ -11,7 +11,6 @@ import {
   existsSync,
   fsyncSync,
   ftruncateSync,
-  mkdirSync,
   openSync,
   renameSync,
   rmSync,
@@ -24,8 +23,10 @@ import {
   LedgerError,
   type LogSink,
   logEvent,
+  makeDirectory,
   onDisk,
   onSync,
+  PRIVATE_FILE,
   syncDirectory,
   writeFully,
 } from '@ringledger/base'
@@ -89,7 +90,7 @@ async function completeFile(
 ): Promise<void> {
   const directory = directoryFor(options.directories, file.name)
   const incoming = join(directory, INCOMING)
-  onDisk(`creation of ${incoming}`, () => mkdirSync(incoming, { recursive: true }))
+  onDisk(`creation of ${incoming}`, () => makeDirectory(incoming))
   const path = join(incoming, file.name)
   for (let attempt = 1; attempt <= MAX_ATTEMPTS; attempt++) {
     begin(directory, path, file, ownFile)
@@ -130,7 +131,7 @@ function begin(
     if (ownFile !== undefined && ownFile.endOffset <= file.endOffset) {
       copyFileSync(join(directory, file.name), temporary, constants.COPYFILE_FICLONE)
       truncateSync(temporary, dataBytes(ownFile))
-    } else closeSync(openSync(temporary, 'w'))
+    } else closeSync(openSync(temporary, 'w', PRIVATE_FILE))
     renameSync(temporary, path)
   })
 }

@@ -2,9 +2,9 @@
  * Read-only access to this replica's copy of the old commit log: a report with digests, its bytes
  * and its tables. The report is cached, because the files no longer change.
  */
-import { mkdirSync, statSync } from 'node:fs'
+import { statSync } from 'node:fs'
 import { open } from 'node:fs/promises'
-import { LedgerError } from '@ringledger/base'
+import { LedgerError, makeDirectory } from '@ringledger/base'
 import type { LogPaths, TableTexts } from '@ringledger/plain-log'
 import { plainLogFiles, readTableTexts } from '@ringledger/plain-log'
 import { isObject } from '@ringledger/store/state'
@@ -88,7 +88,7 @@ export class LegacyLogCopy {
 
   #survey(digestAt: readonly number[]): Promise<StoreReport> {
     const { root, commitLog } = this.#paths
-    mkdirSync(root, { recursive: true })
+    makeDirectory(root)
     return surveyStore({
       root,
       commitLog,

@@ -4,7 +4,7 @@
 import { closeSync, mkdtempDisposableSync, openSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { writeFully } from '@ringledger/base'
+import { PRIVATE_FILE, writeFully } from '@ringledger/base'
 import { plainLogFiles } from '@ringledger/plain-log'
 import { type Difference, firstDifference } from '../check/first-difference.ts'
 import type { MessageNote } from '../check/report.ts'
@@ -75,7 +75,7 @@ async function findDifference(options: DifferenceOptions): Promise<Difference | 
   const to = Math.min(end, verdict.beforeOffset + MAX_READ_BYTES)
   using scratch = mkdtempDisposableSync(join(tmpdir(), 'ringledger-difference-'))
   const path = join(scratch.path, file.name)
-  const descriptor = openSync(path, 'w')
+  const descriptor = openSync(path, 'w', PRIVATE_FILE)
   try {
     for (let at = from; at < to; at += MAX_READ_BYTES) {
       const bytes = await read(at, Math.min(MAX_READ_BYTES, to - at))

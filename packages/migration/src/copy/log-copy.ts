@@ -21,6 +21,7 @@ import {
   makeDirectory,
   onDisk,
   onSync,
+  PRIVATE_FILE,
   readAll,
   syncDirectory,
   writeFully,
@@ -297,7 +298,7 @@ export class LogCopy {
   /** A reader that lists the directory must never see a file without its full size. */
   #create(path: string): number {
     const draft = join(this.#layout.directory, DRAFT)
-    const descriptor = openSync(draft, 'w+')
+    const descriptor = openSync(draft, 'w+', PRIVATE_FILE)
     ftruncateSync(descriptor, this.#layout.fileBytes)
     renameSync(draft, path)
     return descriptor

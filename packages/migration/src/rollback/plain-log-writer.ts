@@ -7,13 +7,20 @@ import {
   fsyncSync,
   ftruncateSync,
   futimesSync,
-  mkdirSync,
   openSync,
   readdirSync,
   rmSync,
 } from 'node:fs'
 import { join } from 'node:path'
-import { assert, onDisk, onSync, syncDirectory, writeFully } from '@ringledger/base'
+import {
+  assert,
+  makeDirectory,
+  onDisk,
+  onSync,
+  PRIVATE_FILE,
+  syncDirectory,
+  writeFully,
+} from '@ringledger/base'
 import {
   fileNameOfOffset,
   offsetOfFileName,
@@ -41,7 +48,7 @@ export class PlainLogWriter {
     this.#directory = directory
     this.#segmentBytes = segmentBytes
     this.#flushed = endOffset
-    mkdirSync(directory, { recursive: true })
+    makeDirectory(directory)
     for (const name of readdirSync(directory)) {
       const start = offsetOfFileName(name)
       if (start === undefined || start >= endOffset) rmSync(join(directory, name))
@@ -128,7 +135,7 @@ export class PlainLogWriter {
     const start = offset - (offset % this.#segmentBytes)
     const path = join(this.#directory, fileNameOfOffset(start))
     onDisk(`opening ${path}`, () => {
-      this.#descriptor = openSync(path, offset > start ? 'r+' : 'w+')
+      this.#descriptor = openSync(path, offset > start ? 'r+' : 'w+', PRIVATE_FILE)
       this.#fileStart = start
       ftruncateSync(this.#descriptor, offset - start)
       ftruncateSync(this.#descriptor, this.#segmentBytes)

@@ -4,10 +4,10 @@
  * source is only read. The target is renamed into place only when it is complete. An interrupted
  * run resumes from its last save and produces the same result.
  */
-import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, statSync } from 'node:fs'
+import { existsSync, readdirSync, renameSync, rmSync, statSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { isWithin, LedgerError, syncDirectory } from '@ringledger/base'
+import { isWithin, LedgerError, makeDirectory, syncDirectory } from '@ringledger/base'
 import type { LogFile } from '../check/store-files.ts'
 import { rejectSmallDisk } from '../preconditions.ts'
 import { RollbackRejected } from '../rejected.ts'
@@ -35,7 +35,7 @@ export async function rollbackStore(options: RollbackOptions): Promise<RollbackR
   const target = resolve(options.target)
   rejectTarget(target, source)
   const part = `${target}.part`
-  mkdirSync(part, { recursive: true })
+  makeDirectory(part)
   const file = new ProgressFile(part, source)
   const found = file.read()
   if (found.why !== undefined) {

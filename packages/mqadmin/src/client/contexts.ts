@@ -11,6 +11,7 @@ import {
   makeDirectory,
   NOT_UTF8,
   onDisk,
+  PRIVATE_FILE,
   replaceFile,
   shellWord,
 } from '@ringledger/base'
@@ -33,8 +34,6 @@ interface Contexts {
   readonly current?: string
   readonly contexts: Readonly<Record<string, Connection>>
 }
-
-const ONLY_OWNER = 0o600
 
 function fileOf({ XDG_CONFIG_HOME, HOME }: Environment): string {
   return join(XDG_CONFIG_HOME || join(HOME || homedir(), '.config'), 'ringledger', 'mqadmin.json')
@@ -93,7 +92,7 @@ export function addContexts(program: Command, io: AdminIo, environment: Environm
     const path = fileOf(environment)
     const text = `${JSON.stringify(to(load(environment)), null, 2)}\n`
     onDisk(`write of ${path}`, () => makeDirectory(dirname(path)))
-    replaceFile(path, Buffer.from(text), ONLY_OWNER)
+    replaceFile(path, Buffer.from(text), PRIVATE_FILE)
     io.stdout.write(`${said}\n`)
   }
   context

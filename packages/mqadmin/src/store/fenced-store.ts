@@ -4,7 +4,7 @@
  */
 import { closeSync, existsSync, fsyncSync, openSync, renameSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
-import { LedgerError, onDisk, shellWord } from '@ringledger/base'
+import { LedgerError, onDisk, PRIVATE_FILE, shellWord } from '@ringledger/base'
 import { emptyFencedBroker, hasFencedStore, messagesAfterFork } from '@ringledger/broker/offline'
 import type { NodeSettings } from '@ringledger/settings'
 import { isWitness } from '@ringledger/settings'
@@ -39,7 +39,7 @@ export async function exportFenced(
 }
 
 function synced<Result>(path: string, flags: string, use: (file: number) => Result): Result {
-  const file = openSync(path, flags, 0o600)
+  const file = openSync(path, flags, PRIVATE_FILE)
   try {
     const result = use(file)
     fsyncSync(file)

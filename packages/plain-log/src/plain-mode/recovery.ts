@@ -12,6 +12,7 @@ import {
   makeDirectory,
   onDisk,
   onSync,
+  PRIVATE_FILE,
   syncDirectory,
   writeFully,
 } from '@ringledger/base'
@@ -107,7 +108,7 @@ function lastUsed(descriptor: number, from: number, to: number): number {
 }
 
 function keepAside(descriptor: number, from: number, to: number, path: string): void {
-  const copy = openSync(path, 'w')
+  const copy = openSync(path, 'w', PRIVATE_FILE)
   try {
     const piece = Buffer.alloc(PIECE_BYTES)
     for (let at = from; at < to;) {

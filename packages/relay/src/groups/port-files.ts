@@ -15,7 +15,13 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { join } from 'node:path'
-import { isIdentifier, LedgerError, makeDirectory, syncDirectory } from '@ringledger/base'
+import {
+  isIdentifier,
+  LedgerError,
+  makeDirectory,
+  PRIVATE_FILE,
+  syncDirectory,
+} from '@ringledger/base'
 import type { Endpoint } from '../endpoint.ts'
 import type { Binding } from './group-binding.ts'
 
@@ -95,7 +101,10 @@ export class PortFiles {
     try {
       // A crash may have left it as a second name of a port's file.
       rmSync(draft, { force: true })
-      writeFileSync(draft, `${JSON.stringify({ version: VERSION, ...record })}\n`, { flush: true })
+      writeFileSync(draft, `${JSON.stringify({ version: VERSION, ...record })}\n`, {
+        flush: true,
+        mode: PRIVATE_FILE,
+      })
       move(draft, this.pathOf(endpoint))
     } finally {
       rmSync(draft, { force: true })

@@ -49,7 +49,6 @@ const DISCARDED = 'discarded'
 const APPLIED = 'appliedPosition'
 /** The name of that field in the stored files, once a topic has had a history. */
 const APPLIED_WITH_HISTORY = 'appliedPositionWithHistory'
-const OWNER_ONLY = 0o600
 const ROWS_PER_STEP = 100
 
 export const VERSION_NAMES = [
@@ -69,15 +68,15 @@ type Texts = Iterable<string>
 
 /** Replaces files durably, in the order of the calls. */
 export interface TextWriter {
-  replace(path: string, pieces: Pieces, permissions?: number, onDone?: () => void): void
+  replace(path: string, pieces: Pieces, onDone?: () => void): void
 }
 type Pieces = readonly [Uint8Array, ...Uint8Array[]]
 
 /** For tools. */
 function blockingWriter(disk: Disk): TextWriter {
   return {
-    replace(path, pieces, permissions, onDone) {
-      for (const _ of replaceTextInSteps(disk, path, pieces, permissions));
+    replace(path, pieces, onDone) {
+      for (const _ of replaceTextInSteps(disk, path, pieces));
       onDone?.()
     },
   }
@@ -220,7 +219,7 @@ export class StateFiles {
     const point = { ...this.derivedFrom }
     const differs = (name: VersionName): boolean => this.#saved?.[name] !== content[name]
     // Rows are replaced and never modified, so a copy of their list does not change.
-    const files: [name: string, texts: Texts, permissions?: number][] = []
+    const files: [name: string, texts: Texts][] = []
     if (differs('topicsVersion')) {
       files.push([TOPICS, topicsFile(content, [...content.topics], [...(content.growths ?? [])])])
     }
@@ -232,7 +231,7 @@ export class StateFiles {
       // No file for a broker that never had users.
       if (differs('accessVersion') && content.accessVersion.counter > 0) {
         const { users, acls, quotas = [] } = content
-        files.push([USERS, usersFile(content, [...users], [...acls], [...quotas]), OWNER_ONLY])
+        files.push([USERS, usersFile(content, [...users], [...acls], [...quotas])])
       }
       if (differs('historyVersion') && this.#hasHistory(content)) {
         files.push([HISTORY, historyFile(content)])
@@ -256,7 +255,7 @@ export class StateFiles {
     const note = { ...progress, ...optional, ...versions }
     const pieces = yield* piecesOf([opened(note)], point)
     this.#pendingSaves++
-    this.#writer.replace(join(this.#directory, TABLES_NOTE), pieces, undefined, () => {
+    this.#writer.replace(join(this.#directory, TABLES_NOTE), pieces, () => {
       this.#pendingSaves--
       this.#savedPosition = appliedPosition
     })
@@ -280,8 +279,8 @@ export class StateFiles {
     this.#unnoted = undefined
   }
 
-  *#write(point: LogPoint, name: string, texts: Texts, permissions?: number): Steps {
-    this.#writer.replace(join(this.#directory, name), yield* piecesOf(texts, point), permissions)
+  *#write(point: LogPoint, name: string, texts: Texts): Steps {
+    this.#writer.replace(join(this.#directory, name), yield* piecesOf(texts, point))
   }
 
   #read(name: string): Fields | undefined {

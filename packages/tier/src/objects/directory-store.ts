@@ -11,7 +11,7 @@ import { dirname, join, toNamespacedPath } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
-import { SYNC_ONLY_FLAGS } from '@ringledger/base'
+import { PRIVATE_DIRECTORY, PRIVATE_FILE, SYNC_ONLY_FLAGS } from '@ringledger/base'
 import {
   type ByteRange,
   type ListPage,
@@ -39,11 +39,10 @@ export class DirectoryStore implements ObjectStore {
   put(key: string, bytes: Buffer): Promise<boolean> {
     return this.#request('PUT', key, async (path) => {
       const directory = dirname(path)
-      // The objects contain the secret keys of users.
-      const created = await mkdir(directory, { recursive: true, mode: 0o700 })
+      const created = await mkdir(directory, { recursive: true, mode: PRIVATE_DIRECTORY })
       const draft = join(directory, DRAFT + randomUUID())
       try {
-        await writeFile(draft, bytes, { mode: 0o600, flush: true })
+        await writeFile(draft, bytes, { mode: PRIVATE_FILE, flush: true })
         await rename(draft, path)
       } finally {
         await rm(draft, { force: true })

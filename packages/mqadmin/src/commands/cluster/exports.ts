@@ -1,7 +1,7 @@
 /** exportMetadata and exportConfigs: write topics, consumer groups and settings to JSON files. */
 import { writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { makeDirectory } from '@ringledger/base'
+import { makeDirectory, PRIVATE_FILE } from '@ringledger/base'
 import {
   asJsonObject,
   isDlqTopic,
@@ -145,7 +145,7 @@ function written(directory: string = DEFAULT_DIRECTORY, name: string, result: ob
   const path = resolve(join(directory, name))
   try {
     makeDirectory(resolve(directory))
-    writeFileSync(path, `${stringifyJson(result)}\n`)
+    writeFileSync(path, `${stringifyJson(result)}\n`, { mode: PRIVATE_FILE })
   } catch (error) {
     throw new AdminError(`cannot write ${path}: ${(error as Error).message}`)
   }

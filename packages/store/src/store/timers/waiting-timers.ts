@@ -261,7 +261,7 @@ export class WaitingTimers {
     const { term } = dispatcher
     const text = Buffer.from(formatChecksummed({ position, term, ...this.#done.saved() }))
     this.#pendingSaves++
-    storeFiles.replace(this.#path, [text], undefined, () => this.#pendingSaves--)
+    storeFiles.replace(this.#path, [text], () => this.#pendingSaves--)
     this.#savedPosition = position
     this.#isChanged = false
     this.#pauseMs = Math.max(SAVE_MS, (clock.monotonicMs() - startedMs) * SAVE_PAUSE_FACTOR)

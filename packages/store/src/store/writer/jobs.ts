@@ -47,7 +47,7 @@ export type Job =
       readonly isSynced: boolean
     }
   /** Durable, and with a backup of the previous text. */
-  | { readonly kind: 'replace'; readonly path: string; readonly permissions?: number | undefined }
+  | { readonly kind: 'replace'; readonly path: string }
   /** Durably creates a file with the payload, unless it exists. */
   | { readonly kind: 'create'; readonly path: string }
   | { readonly kind: 'makeDirectory'; readonly path: string }

@@ -185,13 +185,8 @@ export class StoreFiles {
     })
   }
 
-  replace(
-    path: string,
-    pieces: readonly Uint8Array[],
-    permissions?: number,
-    onDone?: () => void,
-  ): void {
-    this.add({ kind: 'replace', path, permissions }, pieces, onDone)
+  replace(path: string, pieces: readonly Uint8Array[], onDone?: () => void): void {
+    this.add({ kind: 'replace', path }, pieces, onDone)
   }
 
   /** Syncs all earlier writes, in the background. */

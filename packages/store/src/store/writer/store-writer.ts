@@ -147,7 +147,7 @@ export class StoreWriter implements WriterProgress {
       case 'sync':
         return this.#beginSync(job.isBarrier)
       case 'replace':
-        return this.#replace(job.path, payload, job.permissions)
+        return this.#replace(job.path, payload)
       case 'write':
         this.#write(job, payload)
         break
@@ -223,9 +223,8 @@ export class StoreWriter implements WriterProgress {
     return !isBarrier
   }
 
-  #replace(path: string, text: Uint8Array, permissions: number | undefined): boolean {
-    const steps =
-      this.#replacing ?? replaceTextInSteps(this.#disk, path, piecesOf(text), permissions)
+  #replace(path: string, text: Uint8Array): boolean {
+    const steps = this.#replacing ?? replaceTextInSteps(this.#disk, path, piecesOf(text))
     // After an error it starts over.
     this.#replacing = undefined
     if (steps.next().done === true) return true
