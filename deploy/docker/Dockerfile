@@ -11,6 +11,8 @@ RUN npm install --global /tmp/ringledger.tgz \
   && npm cache clean --force \
   && rm /tmp/ringledger.tgz \
   && install --directory --owner=node /data
+# A server without users would listen where no published port leads, so it fails instead.
+ENV RINGLEDGER_CONTAINER=true
 USER node
 VOLUME /data
 # Name server, console, group address, clients, replication, Prometheus and probes.

@@ -1,9 +1,18 @@
 # A name server and a broker group of three replicas, for development. HOST_IP is the address at which clients
 # and containers reach this machine, not 127.0.0.1:
-#   HOST_IP=192.168.1.10 docker compose -f deploy/docker/compose.yaml up
-# Clients then use the name server $HOST_IP:9876. A Prometheus in this file finds metrics at broker-0:5557, broker-1:5557
-# and broker-2:5557. WITNESS=n2 makes broker-2 a witness.
+#   HOST_IP=192.168.1.10 docker compose --env-file ~/ringledger.env -f deploy/docker/compose.yaml up
+# That file has ADMIN_SECRET and NODE_SECRET (docs/operate/containers.md). Clients use the name server $HOST_IP:9876 and a
+# user's keys. A Prometheus in this file finds metrics at broker-0:5557, broker-1:5557 and broker-2:5557.
+# WITNESS=n2 makes broker-2 a witness.
 name: ringledger
+
+# A file, because every user of the machine can read command lines.
+configs:
+  users:
+    content: |
+      authenticationEnabled=true
+      initAuthenticationUser={"username":"admin","password":"${ADMIN_SECRET:?is the secret key of the user admin}"}
+      innerClientAuthenticationCredentials={"accessKey":"node","secretKey":"${NODE_SECRET:?is the secret key of the brokers}"}
 
 x-broker: &broker
   image: ringledger:0.8.0-dev
@@ -11,6 +20,7 @@ x-broker: &broker
   # 15 s, and stopGraceMs.
   stop_grace_period: 60s
   depends_on: [namesrv]
+  configs: [users]
   healthcheck:
     test:
       [
@@ -25,7 +35,8 @@ services:
   namesrv:
     build: { context: ../.., dockerfile: deploy/docker/Dockerfile }
     image: ringledger:0.8.0-dev
-    command: [mqnamesrv, kvConfigPath=/data/kvConfig.json]
+    command: [mqnamesrv, -c, /users, kvConfigPath=/data/kvConfig.json]
+    configs: [users]
     restart: on-failure
     ports: ["9876:9876"]
     volumes: ["namesrv:/data"]
@@ -42,6 +53,8 @@ services:
     <<: *broker
     command: >-
       mqbroker
+      -c /users
+      authorizationEnabled=true
       brokerName=broker-a
       "dLegerPeers=n0-broker-0:40911;n1-broker-1:40911;n2-broker-2:40911"
       ${WITNESS:+dLegerWitnesses=$WITNESS}
@@ -61,6 +74,8 @@ services:
     <<: *broker
     command: >-
       mqbroker
+      -c /users
+      authorizationEnabled=true
       brokerName=broker-a
       "dLegerPeers=n0-broker-0:40911;n1-broker-1:40911;n2-broker-2:40911"
       ${WITNESS:+dLegerWitnesses=$WITNESS}
@@ -80,6 +95,8 @@ services:
     <<: *broker
     command: >-
       mqbroker
+      -c /users
+      authorizationEnabled=true
       brokerName=broker-a
       "dLegerPeers=n0-broker-0:40911;n1-broker-1:40911;n2-broker-2:40911"
       ${WITNESS:+dLegerWitnesses=$WITNESS}

@@ -4,6 +4,7 @@
  * base image has: Debian, Node.js 26 below /usr/local, and a user `node`. Needs root;
  * test/README.md says how to make the folder.
  */
+import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import {
   copyFileSync,
@@ -32,6 +33,7 @@ interface Stage {
   workDirectory: string
   user: string
   command: readonly string[]
+  readonly variables: string[]
 }
 
 class Build {
@@ -55,6 +57,7 @@ class Build {
     else if (instruction === 'RUN') this.#run(rest)
     else if (instruction === 'COPY') this.#copy(rest.split(' '))
     else if (instruction === 'WORKDIR') this.stage.workDirectory = rest
+    else if (instruction === 'ENV') this.stage.variables.push(rest)
     else if (instruction === 'USER') this.stage.user = rest
     else if (instruction === 'CMD') this.stage.command = JSON.parse(rest)
     else if (!['VOLUME', 'EXPOSE'].includes(instruction)) throw new Error(`what is ${instruction}?`)
@@ -72,7 +75,7 @@ class Build {
       mkdirSync(join(folder, path, '..'), { recursive: true })
       copyFileSync(path, join(folder, path))
     }
-    this.#stage = { folder, workDirectory: '/', user: 'root', command: [] }
+    this.#stage = { folder, workDirectory: '/', user: 'root', command: [], variables: [] }
     if (name !== undefined) this.#named.set(name, this.#stage)
   }
 
@@ -105,7 +108,7 @@ function inside(stage: Stage, command: readonly string[], ...options: string[]):
   const { folder, workDirectory, user } = stage
   const loopback = options.includes('--net') ? 'ip link set lo up && ' : ''
   const script = `${loopback}${MOUNTS} && exec chroot --userspec=${user} "$0" /usr/bin/env -i "$@"`
-  const environment = [PATHS, 'RINGLEDGER_READY_FD=3', 'HOME=/tmp']
+  const environment = [PATHS, 'RINGLEDGER_READY_FD=3', 'HOME=/tmp', ...stage.variables]
   const certificates = process.env.NODE_EXTRA_CA_CERTS
   if (certificates !== undefined) environment.push(`NODE_EXTRA_CA_CERTS=${FROM_HOST[1]}`)
   const line = [...environment, 'sh', '-c', 'cd "$0" && exec "$@"', workDirectory, ...command]
@@ -128,7 +131,13 @@ try {
   for (const [, instruction = '', rest = ''] of lines.matchAll(/^([A-Z]+) (.+)$/gm)) {
     build.step(instruction, rest)
   }
-  const server = new ServerProcess('unshare', inside(build.stage, build.stage.command, '--net'))
+  const run = (...settings: string[]): ServerProcess =>
+    new ServerProcess(
+      'unshare',
+      inside(build.stage, [...build.stage.command, ...settings], '--net'),
+    )
+  await assert.rejects(run().reached('listening'), /allowAnonymous=true/)
+  const server = run('allowAnonymous=true')
   await server.reached('serving')
   await server.stop()
   process.stdout.write(`the container serves, and ends when it is asked to:\n${server.log}`)

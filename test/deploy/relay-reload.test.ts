@@ -19,9 +19,9 @@ const INSTALL = `
   echo "RELAY_OPTIONS='-b a --listen ${HOST}:10901 --metrics ${HOST}:5556'" >> relay/relay.env
   printf '%s\\n' brokerName=a brokerIP1=${HOST} namesrvAddr=${HOST}:9876 \\
     groupAddress=${HOST}:10901 groupListenPort=10905 enableDLegerCommitLog=true dLegerGroup=a \\
-    dLegerSelfId=n0 dLegerPeers=n0-${HOST}:40911 \\
+    allowAnonymous=true dLegerSelfId=n0 dLegerPeers=n0-${HOST}:40911 \\
     storePathRootDir=/var/lib/ringledger/a > broker.conf
-  systemd-run --setenv HOME=/root /root/package/bin/mqnamesrv
+  systemd-run --setenv HOME=/root /root/package/bin/mqnamesrv allowAnonymous=true
   systemd-run --setenv HOME=/root /root/package/bin/mqbroker -c /root/broker.conf
   package/bin/ringledger install relay`
 

@@ -181,6 +181,7 @@ export class Members {
       brokerClusterName: 'Linear',
       brokerName: 'Linear',
       brokerIP1: clientHost,
+      allowAnonymous: true,
       listenPort: clients,
       storePathRootDir: join(directory, id),
       enableDLegerCommitLog: true,

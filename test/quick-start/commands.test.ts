@@ -20,7 +20,10 @@ function confWith(context: TestContext, text: string): string {
 }
 
 test('-p prints a configuration that reads back as itself', async (context) => {
-  const path = confWith(context, 'brokerName=b-1\nbrokerIP1=10.0.0.1\nnamesrvAddr=10.0.0.9:9876\n')
+  const path = confWith(
+    context,
+    'allowAnonymous=true\nbrokerName=b-1\nbrokerIP1=10.0.0.1\nnamesrvAddr=10.0.0.9:9876\n',
+  )
   const first = await runCommand(BROKER, ['-c', path, '-p'])
   assert.equal(first.code, 0, first.stderr)
   assert.match(first.stdout, /^# SYNC_FLUSH is the default here.*\nflushDiskType=SYNC_FLUSH$/m)
@@ -29,14 +32,21 @@ test('-p prints a configuration that reads back as itself', async (context) => {
   assert.equal(second.stdout, first.stdout)
 })
 
+test('-p rejects a broker without users that is meant for a network', async (context) => {
+  const path = confWith(context, 'brokerName=b-1\nbrokerIP1=10.0.0.1\n')
+  const { code, stderr } = await runCommand(BROKER, ['-c', path, '-p'])
+  assert.equal(code, 1)
+  assert.match(stderr, /:2: brokerIP1=10.0.0.1 .*authenticationEnabled=true.*allowAnonymous=true/)
+})
+
 test('-n overrides the file', async (context) => {
-  const path = confWith(context, 'namesrvAddr=10.0.0.9:9876\n')
+  const path = confWith(context, 'allowAnonymous=true\nnamesrvAddr=10.0.0.9:9876\n')
   const { stdout } = await runCommand(BROKER, ['-c', path, '-n', '10.0.0.7:9876', '-p'])
   assert.match(stdout, /^namesrvAddr=10\.0\.0\.7:9876$/m)
 })
 
 test('settings after the options override the file, as start scripts use them', async (context) => {
-  const path = confWith(context, 'autoCreateTopicEnable=true\nnamesrvAddr=a:1\n')
+  const path = confWith(context, 'autoCreateTopicEnable=true\nnamesrvAddr=localhost:1\n')
   const args = ['-c', path, '--enable-proxy', '-m', 'autoCreateTopicEnable=false']
   const { code, stdout, stderr } = await runCommand(BROKER, args)
   assert.equal(code, 0, stderr)

@@ -219,7 +219,7 @@ test(`an adoption that is killed again and again is complete in the end, and mar
 test(`an apply that is killed again and again keeps one complete configuration, and the old one (SEED=${SEED})`, async (t) => {
   const directory = scratch(t)
   const conf = join(directory, 'broker.conf')
-  const old = `brokerName=broker-a\nbrokerRole=SYNC_MASTER\n${'# a remark\n'.repeat(500)}`
+  const old = `allowAnonymous=true\nbrokerName=broker-a\nbrokerRole=SYNC_MASTER\n${'# a remark\n'.repeat(500)}`
   const argsOf = (path: string) => {
     const peers = 'n0-10.0.0.1:40911;n1-10.0.0.2:40911;n2-10.0.0.3:40911'
     const group = ['--group', 'broker-a', '--peers', peers, '--self', 'n0', '--write']

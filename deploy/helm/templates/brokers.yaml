@@ -62,6 +62,10 @@
             - storePathRootDir=/data
             - metricsPromExporterHost=0.0.0.0
             - metricsPromExporterPort=5557
+            {{- /* Not in the Secret, which pods of 0.7.0 also read during an upgrade. They would reject the key. */}}
+            {{- if not $root.Values.auth.enabled }}
+            - allowAnonymous=true
+            {{- end }}
             {{- $host := .externalHost | default (printf "%s-group.$(POD_NAMESPACE).svc" .set) }}
             - groupAddress={{ contains ":" $host | ternary (printf "[%s]" $host) $host }}:10901
             {{- if $root.Values.ipv6 }}

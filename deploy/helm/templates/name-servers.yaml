@@ -25,7 +25,7 @@
       containers:
         - name: namesrv
           {{- include "ringledger.container" (list . $values) | nindent 10 }}
-          command: [mqnamesrv, -c, /etc/ringledger/namesrv.conf, kvConfigPath=/data/kvConfig.json{{ if .Values.ipv6 }}, "bindAddress=::"{{ end }}]
+          command: [mqnamesrv, -c, /etc/ringledger/namesrv.conf, kvConfigPath=/data/kvConfig.json{{ if .Values.ipv6 }}, "bindAddress=::"{{ end }}{{ if not .Values.auth.enabled }}, allowAnonymous=true{{ end }}]
           env:
             {{- include "ringledger.env" $role | nindent 12 }}
           ports:

@@ -30,7 +30,10 @@ sendMessageThreadPoolNums=16
 `
 
 function read(text: string, given: Partial<ConfigEnvironment> = {}): BrokerConfig {
-  const source = { path: 'broker.conf', ...parseProperties(Buffer.from(text)) }
+  const source = {
+    path: 'broker.conf',
+    ...parseProperties(Buffer.from(`${text}\nallowAnonymous=true`)),
+  }
   return readBrokerConfig(source, { ...environment, ...given })
 }
 
@@ -312,8 +315,8 @@ test('the command line wins over the file, the file over the environment', () =>
   const variables = { NAMESRV_ADDR: 'env:1' }
   assert.deepEqual(read('', { variables }).settings.nameServers, ['env:1'])
   assert.deepEqual(read('namesrvAddr=a:1;b:2', { variables }).settings.nameServers, ['a:1', 'b:2'])
-  const { settings } = loadBrokerConfig(undefined, { namesrvAddr: 'c:3' }, environment)
-  assert.deepEqual(settings.nameServers, ['c:3'])
+  const { settings } = loadBrokerConfig(undefined, { namesrvAddr: 'localhost:3' }, environment)
+  assert.deepEqual(settings.nameServers, ['localhost:3'])
 })
 
 test('the zone is in the environment, as for RocketMQ', () => {

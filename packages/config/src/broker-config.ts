@@ -30,6 +30,7 @@ import {
   withWitnesses,
 } from '@ringledger/settings'
 import { aclPathsOf } from './access/acl-paths.ts'
+import { confineBroker, loopbackNote, staysOnLoopback } from './access/anonymous.ts'
 import { type ConfigEnvironment, systemEnvironment } from './environment.ts'
 import { BROKER_KEYS } from './known-keys.ts'
 import { checkStorePaths, keepFileSizes, withNewSpelling } from './old-keys.ts'
@@ -53,6 +54,8 @@ export interface BrokerConfig {
   readonly warnings: readonly string[]
   /** Every key with the value it has, sorted by key. */
   readonly effective: ReadonlyMap<string, string>
+  /** For the log, when the broker listens. */
+  readonly note?: string | undefined
 }
 
 const OUR_KEYS: ReadonlySet<string> = new Set(Object.keys(brokerSchema))
@@ -91,8 +94,12 @@ export function readBrokerConfig(
   pushAll(remarks.warnings, read.warnings)
   if (remarks.problems.length > 0) reject(source, remarks.problems)
   const values = asOwnReplica(read.values, environment)
-  const keys = fillIn(values, environment)
-  keys.namesrvAddr ||= nameServersOf(environment, remarks)
+  const given = {
+    ...values,
+    namesrvAddr: values.namesrvAddr || nameServersOf(environment, remarks),
+  }
+  const confined = staysOnLoopback(given) ? confineBroker(given, source, environment, remarks) : {}
+  const keys = fillIn({ ...given, ...confined }, environment)
   placeStore(keys, source, environment, remarks)
   keepFileSizes(keys, source, remarks)
   const isTypeNamed =
@@ -110,7 +117,8 @@ export function readBrokerConfig(
   findConflicts(values, settings, (key) => read.lines.get(key) ?? 0, remarks)
   if (remarks.problems.length > 0) reject(source, remarks.problems)
   const shown = new Map([...effective, ...writtenTls(entries)])
-  return { settings, warnings: formatRemarks(source, remarks.warnings), effective: shown }
+  const warnings = formatRemarks(source, remarks.warnings)
+  return { settings, warnings, effective: shown, note: loopbackNote(given, source) }
 }
 
 /** Defaults that depend on the machine or on other keys. */

@@ -22,7 +22,8 @@ const B =
   'brokerName=b\nlistenPort=10921\nstorePathRootDir=DIR/b\ndLegerPeers=n0-127.0.0.1:40921\ndLegerSelfId=n0\n'
 
 test('each file is a group; settings of the command line count for all', (context) => {
-  const configs = loadBrokerGroupConfigs(files(context, { a: A, b: B }), { namesrvAddr: 'ns:9876' })
+  const given = { namesrvAddr: 'ns:9876', allowAnonymous: 'true' }
+  const configs = loadBrokerGroupConfigs(files(context, { a: A, b: B }), given)
   const groups = configs.map(({ settings }) => [settings.brokerName, settings.nameServers])
   assert.deepEqual(groups, [
     ['a', ['ns:9876']],
@@ -47,7 +48,9 @@ test('the broker groups of a process share the default read cache and network th
 test('the file of a RocketMQ container names the files of its groups', (context) => {
   const [first, second] = files(context, { a: A, b: `${B}namesrvAddr=own:9876\n` })
   const text = `listenPort=10811\nnamesrvAddr=ns:9876\nbrokerConfigPaths=${first}:${second}\n`
-  const configs = loadBrokerGroupConfigs(files(context, { container: text }))
+  const configs = loadBrokerGroupConfigs(files(context, { container: text }), {
+    allowAnonymous: 'true',
+  })
   assert.deepEqual(
     configs.map(({ settings }) => [settings.listenPort, settings.nameServers]),
     [
@@ -107,7 +110,7 @@ test('groups of one process prefer leaders on different machines', (context) => 
     Object.fromEntries(
       ['broker-a', 'broker-b', 'broker-c'].map((name, at) => [
         name,
-        `brokerName=${name}\nlistenPort=${10911 + 10 * at}\nstorePathRootDir=DIR/${name}\ndLegerSelfId=n0\ndLegerPeers=n0-a:${40911 + at};n1-b:${40911 + at};n2-c:${40911 + at}\n`,
+        `brokerName=${name}\nlistenPort=${10911 + 10 * at}\nstorePathRootDir=DIR/${name}\nallowAnonymous=true\ndLegerSelfId=n0\ndLegerPeers=n0-a:${40911 + at};n1-b:${40911 + at};n2-c:${40911 + at}\n`,
       ]),
     ),
   )

@@ -20,6 +20,7 @@ test('the default address is IPv4, else IPv6, and link-local only as a last reso
 
 test('a name server listens on IPv6 by default only on a host without IPv4', () => {
   const hostOn = (address) =>
-    loadNameServerConfig(undefined, {}, { ...systemEnvironment(), address }).options.host
+    loadNameServerConfig(undefined, { allowAnonymous: 'true' }, { ...systemEnvironment(), address })
+      .options.host
   assert.deepEqual([hostOn('10.0.0.2'), hostOn('fd00::2')], ['0.0.0.0', '::'])
 })

@@ -26,6 +26,8 @@ export interface ConfigEnvironment {
   readonly memoryBytes: number
   /** How many broker groups of this process share cores and memory. Default: 1. */
   readonly brokerGroups?: number
+  /** A tool reads the file, and opens no port. It may belong to a broker of an older release. */
+  readonly startsNoServer?: boolean
 }
 
 export function systemEnvironment(): ConfigEnvironment {

@@ -29,7 +29,7 @@ function fileWith(context: TestContext, text: string): string {
 test('without a file the defaults count, and changes by mqadmin have no place', () => {
   const { options } = loadNameServerConfig(undefined, { orderMessageEnable: 'true' }, environment)
   assert.equal(options.listenPort, 9876)
-  assert.equal(options.host, '0.0.0.0')
+  assert.equal(options.host, '127.0.0.1')
   assert.equal(options.idleTimeoutMs, 120_000)
   assert.deepEqual(options.settings, { ...defaultValues(liveSchema), orderMessageEnable: true })
   assert.equal(options.kvConfigPath, '/home/op/namesrv/kvConfig.json')

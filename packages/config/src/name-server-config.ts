@@ -9,8 +9,14 @@ import {
   type SettingValues,
   textSetting,
 } from '@ringledger/base'
-import { liveSchema, type NameServerOptions, startSchema } from '@ringledger/name-server'
+import {
+  knownBrokerAddresses,
+  liveSchema,
+  type NameServerOptions,
+  startSchema,
+} from '@ringledger/name-server'
 import { alternateProblem, SignerSchema, usersIn } from '@ringledger/settings'
+import { confineNameServer, loopbackNote, staysOnLoopback } from './access/anonymous.ts'
 import { type ConfigEnvironment, systemEnvironment } from './environment.ts'
 import { NAME_SERVER_KEYS } from './known-keys.ts'
 import { resolveStorePath } from './paths.ts'
@@ -24,6 +30,8 @@ export interface NameServerConfig {
   readonly warnings: readonly string[]
   /** Every key with the value it has, sorted by key. */
   readonly effective: ReadonlyMap<string, string>
+  /** For the log, when the name server listens. */
+  readonly note: string | undefined
 }
 
 const schema = {
@@ -80,6 +88,10 @@ export function loadNameServerConfig(
   keys.rocketmqHome ||= environment.variables.ROCKETMQ_HOME ?? ''
   const variables = { ...environment, rocketmqHome: keys.rocketmqHome }
   resolveStorePath(keys, 'kvConfigPath', writtenEntry(source, 'kvConfigPath'), variables, remarks)
+  if (staysOnLoopback(keys)) {
+    const known = (): string[] => knownBrokerAddresses(keys.kvConfigPath)
+    keys.bindAddress = confineNameServer(keys, known, source, environment, remarks)
+  }
   const { configFile, commandLineKeys } = originOf(source)
   keys.configStorePath = configFile ?? ''
   if (keys.authenticationEnabled && usersIn(keys).length === 0) {
@@ -102,6 +114,7 @@ export function loadNameServerConfig(
     },
     warnings: formatRemarks(source, remarks.warnings),
     effective: new Map([...formatSettings(schema, keys), ...writtenTls(entries)]),
+    note: loopbackNote(keys, source),
   }
 }
 
@@ -113,6 +126,7 @@ function toOptions(
   const { kvConfigPath, configStorePath: _file, rocketmqHome: _home, ...others } = rest
   const {
     authenticationEnabled,
+    allowAnonymous: _anonymous,
     initAuthenticationUser: _user,
     innerClientAuthenticationCredentials: _inner,
     innerClientAlternateCredentials: _alternate,

@@ -16,7 +16,7 @@ const environment = {
 }
 
 function read(text: string): BrokerConfig {
-  const file = parseProperties(Buffer.from(`namesrvAddr=a:1\n${text}`))
+  const file = parseProperties(Buffer.from(`namesrvAddr=localhost:1\n${text}`))
   return readBrokerConfig({ ...file, path: 'broker.conf' }, environment)
 }
 

@@ -80,7 +80,7 @@ class StartSchema {
     max: 65535,
   })
   readonly bindAddress: Setting<string> = textSetting({
-    doc: 'Local address of the port. 0.0.0.0 means all, including those of IPv6 on a host without IPv4; :: always includes them.',
+    doc: 'Local address of the port. 0.0.0.0 means all, including those of IPv6 on a host without IPv4; :: always includes them. Without authentication or allowAnonymous, the default is 127.0.0.1.',
     defaultValue: '0.0.0.0',
     check: checkBindAddress,
   })

@@ -12,7 +12,7 @@ import {
   type KnownBroker,
   parseKnownBroker,
 } from '@ringledger/protocol'
-import type { KvConfig } from './kv.ts'
+import { KvConfig } from './kv.ts'
 
 /** More than any cluster has; the limit keeps invented names from filling the table. */
 const MAX_GROUPS = 1_000
@@ -28,6 +28,17 @@ export interface Registered {
   /** `dLegerSelfId`, from brokers that send it. */
   readonly selfId?: string | undefined
   readonly origin?: ReplicaOrigin
+}
+
+/** The addresses of the replicas that have registered, by the file of a stopped name server. */
+export function knownBrokerAddresses(kvConfigPath: string): string[] {
+  try {
+    const records = KvConfig.open(kvConfigPath).list(KNOWN_BROKERS_NAMESPACE)?.values() ?? []
+    return [...records].flatMap((text) => Object.keys(parseKnownBroker(text)?.members ?? {}))
+  } catch {
+    // The start of the name server reports a file that it cannot read.
+    return []
+  }
 }
 
 export class KnownBrokers {

@@ -36,6 +36,10 @@ export class SignerSchema {
     doc: 'Require every request to be signed by a user (docs/operate/security.md).',
     defaultValue: false,
   })
+  readonly allowAnonymous: Setting<boolean> = booleanSetting({
+    doc: 'Serve other hosts although authentication is off, so that everybody who reaches a port has full access. Otherwise such a server listens only on loopback (docs/operate/anonymous-access.md). It has no effect with authentication. RingLedger only.',
+    defaultValue: false,
+  })
   readonly initAuthenticationUser: Setting<string> = secretSetting({
     doc: 'The initial super user, `{"username":"…","password":"…"}`.',
     defaultValue: '',

@@ -63,7 +63,7 @@ class AddressSchema {
     check: checkName,
   })
   readonly brokerIP1: Setting<string> = textSetting({
-    doc: 'IPv4 or IPv6 address or host name that the broker advertises to clients. A name is resolved at the start and while running, and clients and message ids get the address. Default: the first non-loopback address of this host. Both prefer IPv4.',
+    doc: 'IPv4 or IPv6 address or host name that the broker advertises to clients. A name is resolved at the start and while running, and clients and message ids get the address. Default: the first non-loopback address of this host. Both prefer IPv4. Without authentication or allowAnonymous, the default is 127.0.0.1.',
     defaultValue: '',
     check: checkAdvertised,
   })
@@ -80,7 +80,7 @@ class AddressSchema {
     max: 65535,
   })
   readonly bindAddress: Setting<string> = textSetting({
-    doc: 'Local address of the client and replication ports. 0.0.0.0 means all, including those of IPv6 if brokerIP1, groupAddress or dLegerPeers has an IPv6 address; :: always includes them.',
+    doc: 'Local address of the client and replication ports. 0.0.0.0 means all, including those of IPv6 if brokerIP1, groupAddress or dLegerPeers has an IPv6 address; :: always includes them. Without authentication or allowAnonymous, the default is 127.0.0.1.',
     defaultValue: '0.0.0.0',
     check: checkBindAddress,
   })

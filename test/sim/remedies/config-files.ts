@@ -26,7 +26,7 @@ export function attachConfigFile(replica: Replica, directory: string): void {
   showSettings(settings)
   Object.assign(settings, { configFile })
   const lines = WRITTEN_KEYS.map((key) => `${key}=${settings.configuration[key]}\n`)
-  writeFileSync(configFile, lines.join(''))
+  writeFileSync(configFile, `${lines.join('')}allowAnonymous=true\n`)
   replica.start = () => {
     if (replica.process === undefined) load(replica, directory)
     start()

@@ -73,6 +73,7 @@ async function start(configs: readonly BrokerConfig[], warnings: readonly string
   })
   process.on('SIGUSR2', () => groups.logStatus())
   const brokers = await groups.start(configs)
+  for (const note of new Set(configs.flatMap((config) => config.note ?? []))) log.info({}, note)
   announce('listening')
   await Promise.all(brokers.map(({ whenServing }) => whenServing))
   announce('serving')

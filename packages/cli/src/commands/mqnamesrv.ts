@@ -38,6 +38,7 @@ async function start(config: ReturnType<typeof loadNameServerConfig>): Promise<v
   makePrivate(config.options.kvConfigPath)
   const server = await runNameServer({ ...config.options, log })
   closeOnSignals(server, log)
+  if (config.note !== undefined) log.info({}, config.note)
   if (config.options.tls !== undefined) log.info({}, describeTls(config.options.tls))
   announce('listening')
   announce('serving')

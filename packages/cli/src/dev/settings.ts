@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { formatHostPort, LedgerError } from '@ringledger/base'
 import { type BrokerConfig, loadBrokerConfig } from '@ringledger/config'
 import { firstAddress, systemEnvironment } from '@ringledger/config/environment'
-import { hasAuthentication } from '@ringledger/settings'
+import { hasAuthentication, isLoopback } from '@ringledger/settings'
 import type { DevOptions } from './options.ts'
 
 const MIB = 1024 * 1024
@@ -63,6 +63,8 @@ export function devConfig(options: DevOptions, directory: string, ports: DevPort
   }
   const keys = {
     ...DEFAULTS,
+    // Unlike a `bindAddress` in one of Apache's files, `--host` is always somebody's choice.
+    allowAnonymous: String(!isLoopback(options.host)),
     ...options.settings,
     ...clientPortKeys(options, ports.broker),
     storePathRootDir: join(directory, 'store'),

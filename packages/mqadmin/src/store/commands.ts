@@ -10,6 +10,7 @@ import {
   topicsWithHistory,
 } from '@ringledger/broker/offline'
 import { loadBrokerGroupConfigs } from '@ringledger/config'
+import { systemEnvironment } from '@ringledger/config/environment'
 import { readOverrides } from '@ringledger/config/source'
 import type { NodeSettings } from '@ringledger/settings'
 import { parsePeers } from '@ringledger/settings'
@@ -182,7 +183,8 @@ export function addStore(program: Command, io: AdminIo): void {
 
 function settingsOf(options: StoreArguments, overrides: string[]): NodeSettings[] {
   const { config, brokerName } = options
-  const all = loadBrokerGroupConfigs([config], readOverrides(overrides)).map(
+  const environment = { ...systemEnvironment(), startsNoServer: true }
+  const all = loadBrokerGroupConfigs([config], readOverrides(overrides), environment).map(
     ({ settings }) => settings,
   )
   const chosen = all.filter((one) => (brokerName ?? one.brokerName) === one.brokerName)

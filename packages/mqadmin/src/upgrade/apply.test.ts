@@ -23,6 +23,7 @@ brokerClusterName=DefaultCluster
 brokerName=broker-a
 brokerId=0
 brokerIP1=10.0.0.1
+allowAnonymous=true
 namesrvAddr=10.0.0.9:9876
 storePathRootDir=/data/store
 brokerRole=SYNC_MASTER
@@ -65,6 +66,12 @@ test('apply shows the difference, and writes nothing without --write', async () 
   assert.match(out, /^\+enableDLegerCommitLog=true$/m)
   assert.match(out, /\n\nNothing was written; add --write to change the file\.\n$/)
   assert.equal(readFileSync(path, 'utf8'), MASTER)
+})
+
+test('apply rejects a broker without users that does not allow anonymous clients', async () => {
+  const { code, err } = await apply(file(MASTER.replace('allowAnonymous=true\n', '')), ...GROUP)
+  assert.equal(code, 3)
+  assert.match(err, /authenticationEnabled=true.*allowAnonymous=true/s)
 })
 
 test('apply names the witness, and rejects one that is no peer or leaves one copy', async () => {
@@ -134,7 +141,7 @@ test('settings with which a broker cannot start are rejected by name, and nothin
     /STOP .*listenPort=40911 is also the DLedger port of n0/,
   )
   await rejected(`${MASTER}listenPort=40913\n`, /STOP .*port 40911 of n0 is listenPort - 2/)
-  await rejected(`${MASTER}flushDiskTyp=SYNC_FLUSH\n`, /STOP .*:10: .*flushDiskTyp/)
+  await rejected(`${MASTER}flushDiskTyp=SYNC_FLUSH\n`, /STOP .*:11: .*flushDiskTyp/)
 })
 
 test('a broker in controller mode becomes a member without a controller', () => {

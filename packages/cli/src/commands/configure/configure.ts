@@ -284,7 +284,7 @@ export function serverFiles(
   const { cluster, nameServers: hosts = servers, open = false, tls } = options
   const nameServers = nameServersOf(servers, options)
   const admin = { name: 'admin', secret: newSecret() }
-  const users = open ? [] : userSettings(admin)
+  const users = open ? [['allowAnonymous', 'true'] as const] : userSettings(admin)
   const isOnly = groups.length === 1
   const witnessIds = witnessIdsOf(servers, options)
   const files = new Map<string, string>()

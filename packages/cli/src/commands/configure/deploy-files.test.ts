@@ -25,7 +25,8 @@ function checkGroup(configs: readonly string[], witnesses: readonly string[]): v
     members.map(({ dLegerSelfId }) => dLegerSelfId),
     ['n0', 'n1', 'n2'],
   )
-  for (const { peers, nameServers, groupAddress } of members) {
+  for (const { peers, nameServers, groupAddress, access } of members) {
+    assert.ok(access.authenticationEnabled && access.authorizationEnabled)
     assert.equal(groupAddress, '192.168.1.10:10901')
     assert.equal(peers.length, 3)
     assert.deepEqual(
@@ -37,15 +38,16 @@ function checkGroup(configs: readonly string[], witnesses: readonly string[]): v
 }
 
 test('the brokers of the compose file start with its settings', () => {
-  const commands = readDeployed('docker/compose.yaml').split(' mqbroker\n').slice(1)
+  const [head, ...commands] = readDeployed('docker/compose.yaml').split(' mqbroker\n')
+  const users = /content: \|\n((?: {6}.*\n)+)/.exec(head)[1].replace(/\$\{.*?\}/g, 'secret')
   for (const witnesses of [[], ['n2']]) {
     const configs = commands.map((text) => {
       const expanded = text
         .replace(/\$\{HOST_IP.*\}/g, '192.168.1.10')
         .replace(/\$\{WITNESS:\+(.*)\$WITNESS\}/, witnesses.length > 0 ? `$1${witnesses}` : '')
-      return [...expanded.matchAll(/^ {6}"?(\w+=[^"\n]*)/gm)]
-        .map(([, line]) => `${line}\n`)
-        .join('')
+      assert.match(text, /^ +-c \/users\n/)
+      const lines = [...expanded.matchAll(/^ {6}"?(\w+=[^"\n]*)/gm)].map(([, line]) => `${line}\n`)
+      return users + lines.join('')
     })
     checkGroup(configs, witnesses)
   }
