@@ -25,9 +25,9 @@ const OPERATIONS: Record<string, (operator: Operator) => Promise<void>> = {
   relayRestart: (operator) => operator.restartLocalRelay(),
   kill: (operator) => operator.killLeader(),
   upgrade: (operator) => operator.changeRelease(ROOT),
-  downgrade: (operator) => operator.changeRelease(releasedCheckout()),
+  downgrade: (operator) => operator.downgrade(releasedCheckout()),
   // The last release must also open a store that this one has not closed.
-  crashDowngrade: (operator) => operator.changeRelease(releasedCheckout(), ['SIGTERM', 'SIGKILL']),
+  crashDowngrade: (operator) => operator.downgrade(releasedCheckout(), ['SIGTERM', 'SIGKILL']),
 }
 
 /** Returns the violations of the calm day. */

@@ -11,7 +11,6 @@ import {
   existsSync,
   mkdtempSync,
   readdirSync,
-  readFileSync,
   renameSync,
   rmSync,
   utimesSync,
@@ -26,6 +25,7 @@ import { CLUSTER_NAME, Cluster, STEADY_LEADER } from '../harness/cluster.ts'
 import { eventually } from '../harness/eventually.ts'
 import { mqadmin, mqadminAt, signedBy } from '../harness/mqadmin.ts'
 import { ask } from '../harness/name-server.ts'
+import { reconfigure } from '../harness/reconfigure.ts'
 import { type LocalRelay, startLocalRelay, startRelay } from '../harness/relay.ts'
 import { sendRequest } from '../load/load-message.ts'
 
@@ -107,6 +107,13 @@ export class Operator {
   changeRelease(checkout: string, signals?: readonly Signal[]): Promise<void> {
     this.#checkout = checkout
     return this.restartOneByOne(signals)
+  }
+
+  async downgrade(checkout: string, signals?: readonly Signal[]): Promise<void> {
+    this.#configure({ allowReplicasWithoutSecret: 'true' })
+    await this.restartOneByOne()
+    this.#configure({ allowReplicasWithoutSecret: undefined })
+    await this.changeRelease(checkout, signals)
   }
 
   async restartLocalRelay(): Promise<void> {
@@ -266,12 +273,7 @@ export class Operator {
 
   /** Edits every broker.conf. Undefined removes a setting. */
   #configure(settings: Readonly<Record<string, string | undefined>>): void {
-    const added = Object.entries(settings).filter(([, value]) => value !== undefined)
-    for (const path of this.cluster.ids.map((id) => configPathOf(this.cluster, id))) {
-      const lines = readFileSync(path, 'utf8').split('\n')
-      const kept = lines.filter((line) => !(line.split('=')[0] in settings))
-      writeFileSync(path, [...kept, ...added.map((pair) => pair.join('='))].join('\n'))
-    }
+    for (const id of this.cluster.ids) reconfigure(this.cluster, id, settings)
   }
 
   #segmentsOf(id: string): string[] {

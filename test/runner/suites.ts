@@ -118,7 +118,10 @@ export const FIXED_SUITES: readonly Suite[] = [
   {
     name: 'upgrade',
     files: [
-      ...testsIn('upgrade', 'downgrade downgraded-store open-pops greatest-retry-count'),
+      ...testsIn(
+        'upgrade',
+        'downgrade downgraded-store open-pops greatest-retry-count replica-secret',
+      ),
       ...testsIn('upgrade', 'controller-mode pending-state plain-mode live-fake kept-position'),
     ],
     programs: [],

@@ -11,6 +11,7 @@ export {
   checkSeparators,
   formatHostPort,
   type HostPort,
+  isLoopbackHost,
   listenAddressFor,
   parseHostPort,
   parseReportedAddress,

@@ -63,6 +63,29 @@ test('an invalid command line exits with 64 and a reason', async () => {
   }
 })
 
+test('a server beyond loopback starts only if each port is protected or explicitly open', async (context) => {
+  const root = mkdtempSync(join(tmpdir(), 'ringledger-network-'))
+  context.after(() => rmSync(root, { recursive: true }))
+  const peers = `n0-127.0.0.1:${await probePort({ host: '127.0.0.1', port: 0 })}`
+  const clients = `n0-127.0.0.1:${await probePort({ host: '127.0.0.1', port: 0 })}`
+  const server = ['server', '-s', root, '--peers', peers, '--clients', clients, '--bind', '0.0.0.0']
+  const secret = ['--secret-file', join(root, 'secret')]
+  const errorOf = async (...more: string[]) => (await runLedger([...server, ...more])).err
+  assert.match(await errorOf(...secret), /cannot read --secret-file/)
+  writeFileSync(join(root, 'secret'), 'the secret of this test\r\nits alternate secret\r\n')
+  assert.match(await errorOf(...secret), /client port at 0.0.0.0 .*--tls-trust.*--allow-anonymous/)
+  assert.match(await errorOf('--allow-anonymous'), /pose as a replica.*--secret-file/)
+  const [stop, closed] = [new AbortController(), Promise.withResolvers<void>()]
+  const onOut = (line: string) => line.endsWith(' closed\n') && closed.resolve()
+  const run = await runLedger([...server, ...secret, '--allow-anonymous'], {
+    signal: stop.signal,
+    onOut,
+  })
+  stop.abort()
+  assert.match(run.out, /listening for clients/, run.err)
+  await closed.promise
+})
+
 test('verify and dump exit with 1 when the directory does not exist', async () => {
   for (const command of ['verify', 'dump']) {
     const { code, err } = await runLedger([command, '/nowhere'])

@@ -112,8 +112,8 @@ function takesEntriesOf(follower: Hello, { maxEntryBytes }: Hello): boolean {
   )
 }
 
-/** Why the nodes do not belong together, as text for an operator; undefined if they do. */
-export function helloMismatch(ours: Hello, theirs: Hello): string | undefined {
+/** Why the sender did not mean this replica, or is not the expected one; else undefined. */
+export function namesMismatch(ours: Hello, theirs: Hello): string | undefined {
   if (theirs.version !== ours.version) {
     return `it uses version ${theirs.version} of the peer protocol, this replica ${ours.version}: run the same release on all replicas`
   }
@@ -126,6 +126,13 @@ export function helloMismatch(ours: Hello, theirs: Hello): string | undefined {
   if (ours.targetId !== '' && theirs.selfId !== ours.targetId) {
     return `it is ${theirs.selfId}, but ${ours.targetId} was expected there: check dLegerPeers and dLegerSelfId`
   }
+  return undefined
+}
+
+/** Why the nodes do not belong together, as text for an operator; undefined if they do. */
+export function helloMismatch(ours: Hello, theirs: Hello): string | undefined {
+  const mismatch = namesMismatch(ours, theirs)
+  if (mismatch !== undefined) return mismatch
   if (!theirs.sqsQueues) {
     return `${theirs.selfId} runs a release before 0.7.0, which ${ours.selfId} cannot work with: upgrade all replicas to 0.7.0 first, or stop them all and upgrade them together`
   }

@@ -340,6 +340,117 @@ test('both sides check the identity of a foreign peer, and neither connects', as
   assert.deepEqual([n0.hub.isConnected('n1'), n1.hub.isConnected('n0')], [false, false])
 })
 
+const secretOf = (secret: string, isOptional = false) =>
+  ({ secrets: { accepted: [secret], isOptional } }) as const
+const peerAt = (id: string, port = 1) => ({ id, host: '127.0.0.1', port })
+const NOTHING_PRIVATE: Partial<PeerHubHandlers<never>> = {
+  greeting: () => 'private',
+  onGreeting: () => assert.fail('a greeting has arrived'),
+  checkIdentity: () => assert.fail('an unproven identity was checked'),
+}
+
+test('replicas with the same secret connect, and greet each other', async (t) => {
+  const greetings: unknown[] = []
+  const handlers = (id: string) => ({
+    greeting: () => id,
+    onGreeting: (...got) => greetings.push(got.join()),
+  })
+  const n0 = await startNode(t, 'n0', { ...secretOf('s'), peers: [peerAt('n1')] }, handlers('zero'))
+  const n1 = await startNode(
+    t,
+    'n1',
+    { ...secretOf('s'), peers: [peerAt('n0', n0.hub.port)] },
+    handlers('one'),
+  )
+  await once(n1.events, 'connected')
+  assert.deepEqual(greetings, ['n1,one', 'n0,zero'])
+})
+
+for (const [what, low, high, remedy] of [
+  ['another secret', secretOf('s'), secretOf('t'), /n1 has another secret: set the same/],
+  [
+    'another secret in an upgrade',
+    { ...secretOf('s'), awaitsProofs: true },
+    secretOf('t', true),
+    /n1 has another secret/,
+  ],
+  ['a dialer without a secret', secretOf('s'), {}, /n1 does not prove .*: upgrade it/],
+  ['an acceptor without a secret', {}, secretOf('s'), /n0 does not prove .*: upgrade it/],
+] as const) {
+  test(`${what} is rejected, and both nodes log the remedy`, async (t) => {
+    const handlersOf = (options: object) => ('secrets' in options ? NOTHING_PRIVATE : {})
+    const n0 = await startNode(t, 'n0', { ...low, peers: [peerAt('n1')] }, handlersOf(low))
+    const n1 = await startNode(
+      t,
+      'n1',
+      { ...high, peers: [peerAt('n0', n0.hub.port)] },
+      handlersOf(high),
+    )
+    await Promise.all([lineLike(n0, remedy), lineLike(n1, remedy)])
+    assert.deepEqual([n0.hub.isConnected('n1'), n1.hub.isConnected('n0')], [false, false])
+  })
+}
+
+test('a stranger learns only the claims of a successor, and its silence ends the connection', async (t) => {
+  let identity: object = memberOf('private', 'private')
+  const options = { ...secretOf('s'), peers: [peerAt('n1')], group: 'private', silenceMs: 200 }
+  const n0 = await startNode(t, 'n0', options, { ...NOTHING_PRIVATE, identity: () => identity })
+  const responseTo = async (more: object) => {
+    const socket = await dial(t, n0.hub.port)
+    socket.write(helloOf({ selfId: 'n1', targetId: 'n0', ...more }))
+    const bytes = Buffer.concat(await socket.toArray())
+    assert.equal(bytes.includes('private'), false)
+    return decodePacked(bytes, 0, bytes.length - PEER_HEADER_BYTES)
+  }
+  assert.match((await responseTo({ listed: true })).refusal, /n1 does not prove/)
+  assert.deepEqual(Object.keys(await responseTo({ nonce: '0'.repeat(64) })), ['nonce'])
+  const supersedes = [{ groupId: 'a', endPosition: 0, lastTerm: 1, proof: 'ab' }]
+  identity = { ...memberOf('b', 'private'), supersedes }
+  assert.deepEqual((await responseTo({})).identity.supersedes, supersedes)
+  const told = Promise.withResolvers()
+  const former = { ...secretOf('former'), peers: [peerAt('n0', n0.hub.port)] }
+  await startNode(t, 'n1', former, { onUnprovenIdentity: told.resolve })
+  assert.deepEqual((await told.promise).supersedes, supersedes)
+})
+
+test('an upgraded replica admits old peers until all peers have proven the secret', async (t) => {
+  const saved = Promise.withResolvers<void>()
+  const upgraded = { ...secretOf('s'), awaitsProofs: true }
+  const peers = [peerAt('n1'), peerAt('n2')]
+  const n0 = await startNode(t, 'n0', { ...upgraded, peers }, { onSecretRequired: saved.resolve })
+  const join = async (id: string, options: Partial<PeerHubOptions>) => {
+    const node = await startNode(t, id, { ...options, peers: [peerAt('n0', n0.hub.port)] })
+    await once(node.events, 'connected')
+    return node
+  }
+  const leave = async ({ hub }: Node) =>
+    await Promise.all([once(n0.events, 'disconnected'), hub.close()])
+  // An upgrade that is undone does not count.
+  await leave(await join('n1', upgraded))
+  const old = await join('n1', {})
+  await join('n2', upgraded)
+  const stranger = await join('n9', { joins: true })
+  assert.equal(n0.hub.admitsWithoutSecret, true)
+  await leave(old)
+  await join('n1', upgraded)
+  await saved.promise
+  await lineLike(stranger, /n9 does not prove/)
+  assert.deepEqual(
+    ['n1', 'n2', 'n9'].map((id) => n0.hub.isConnected(id)),
+    [true, true, false],
+  )
+})
+
+test('the removal of the last old peer makes the secret required, unless it is optional', async (t) => {
+  for (const isOptional of [false, true]) {
+    const options = { ...secretOf('s', isOptional), awaitsProofs: true, peers: [peerAt('n1')] }
+    const { hub } = await startNode(t, 'n0', options)
+    assert.equal(hub.admitsWithoutSecret, true)
+    hub.setPeers([])
+    assert.equal(hub.admitsWithoutSecret, isOptional)
+  }
+})
+
 test('a HELLO with a malformed identity is rejected', async (t) => {
   const checked: unknown[] = []
   const peers = [{ id: 'n1', host: '127.0.0.1', port: 1 }]

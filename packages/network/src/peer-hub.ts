@@ -4,6 +4,8 @@
  * one dials instead. Invariants:
  * - At most one link per peer is up. A newer link replaces the older one, unless that is alive and
  *   belongs to another process: two replicas with one id could vote twice in a term.
+ * - Where the secret is required, no handler learns of a peer that has not proven it, except
+ *   `onUnprovenIdentity`.
  * - The loss of a link is reported in the same event loop turn.
  * - Each peer's send queue is bounded.
  *
@@ -26,7 +28,9 @@ import { connectionLogLimiter, type NetworkLog, silentLog } from './log.ts'
 import type { PeerPiece } from './peer-batch.ts'
 import type { PeerMessage } from './peer-codec.ts'
 import { type DialerOptions, type PeerAddress, PeerDialer } from './peer-dialer.ts'
+import { PeerGate } from './peer-gate.ts'
 import {
+  asHello,
   FEATURE_FIELDS,
   type Hello,
   helloMismatch,
@@ -34,6 +38,7 @@ import {
   witnessMismatch,
 } from './peer-hello.ts'
 import { PeerLink, type PeerLinkOwner } from './peer-link.ts'
+import { type PeerSecrets, type ProofExchange, rejectionOf } from './peer-proof.ts'
 import { readAccepted } from './socket-reader.ts'
 import { PeerTls } from './tls/peer-tls.ts'
 import type { PeerTlsSettings } from './tls/settings.ts'
@@ -53,6 +58,10 @@ export interface PeerHubHandlers<Message extends PeerMessage> {
   identity?(): ReplicaIdentity
   /** Why a peer with this identity must be rejected; undefined if it may connect. */
   checkIdentity?(id: string, identity: ReplicaIdentity): string | undefined
+  /** A peer was rejected at the proof. Only its claims count, which have proofs of their own. */
+  onUnprovenIdentity?(identity: ReplicaIdentity): void
+  /** With `awaitsProofs`: all peers have proven the secret, so later starts must require it. */
+  onSecretRequired?(): void
   /** Messages in flight, in either direction, may be lost. */
   onDisconnected(id: string): void
   /**
@@ -97,6 +106,10 @@ export interface PeerHubOptions {
   readonly random?: Random
   /** Absent: clear text. */
   readonly tls?: PeerTlsSettings | undefined
+  /** Absent: no proof is given or asked for. */
+  readonly secrets?: PeerSecrets | undefined
+  /** The secret is required only once all peers have proven it, as in a rolling upgrade. */
+  readonly awaitsProofs?: boolean
 }
 
 const DEFAULT_MAX_QUEUED_BYTES = 64 * 1024 * 1024
@@ -108,6 +121,7 @@ const ALIVE_TICKS = 1
 const HELP_PAUSE_MS = 1000
 const MAX_STRANGERS = 16
 const MAX_REMEMBERED_REASONS = 100
+const NO_IDS: readonly string[] = []
 const NO_PIECES: readonly PeerPiece[] = []
 
 export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerLinkOwner {
@@ -132,6 +146,7 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
   readonly #entryCapacities = new Map<string, number>()
   #witnessIds: readonly string[]
   readonly #tls: PeerTls | undefined
+  readonly #gate: PeerGate | undefined
   readonly #run: string = randomUUID()
   readonly #release: string = releaseText()
   /**
@@ -153,7 +168,8 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
     this.maxQueuedBytes = options.maxQueuedBytes ?? DEFAULT_MAX_QUEUED_BYTES
     this.#log = options.log ?? silentLog
     this.#strangerLines = connectionLogLimiter(this.#log)
-    const { tls } = options
+    const { tls, secrets, awaitsProofs = false } = options
+    this.#gate = secrets && new PeerGate(secrets, awaitsProofs, this.#log)
     this.#tls = tls && tls.mode !== 'disabled' ? new PeerTls(tls, this.#log) : undefined
     this.#isListed = options.joins === true
     this.#witnessIds = witnessIdsOf(options.peers)
@@ -171,11 +187,23 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
     return this.#port
   }
 
+  /** Whether this replica has a secret, but admits peers without one. */
+  get admitsWithoutSecret(): boolean {
+    return this.#gate?.isRequired === false
+  }
+
+  /** The peers that cannot be connected because of the secret. The same array until it changes. */
+  get secretMismatchIds(): readonly string[] {
+    return this.#gate?.rejectedIds ?? NO_IDS
+  }
+
   /**
    * Resolves when peers can connect, and starts to connect to them. @throws LedgerError PORT_BUSY,
    * BAD_CONFIG
    */
   async listen(): Promise<void> {
+    this.#requireSecretIfProven()
+    this.#gate?.warnIfOpen()
     this.#port = await listenOn(this.#server, this.#options)
     this.#server.on('error', (error) =>
       logEvent(
@@ -207,12 +235,14 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
       this.#peers.delete(id)
       this.#dialers.get(id)?.stop()
       this.#dialers.delete(id)
+      this.#gate?.setRejected(id, false)
     }
     for (const [id, peer] of wanted) {
       if (this.#peers.has(id)) continue
       this.#peers.set(id, peer)
       if (this.#port !== 0 && !this.#closed) this.#startDialer(peer, true)
     }
+    this.#requireSecretIfProven()
   }
 
   /** Closes all links and the port. No handler is called afterwards. */
@@ -277,17 +307,85 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
     this.#links.get(id)?.close(reason)
   }
 
-  onHello(link: PeerLink, hello: Hello): void {
+  onHandshake(link: PeerLink, frame: unknown): void {
+    if (link.exchange !== undefined) {
+      this.#onProofFrame(link, link.exchange, frame)
+      return
+    }
+    const hello = asHello(frame)
+    if (hello === undefined) link.close('its HELLO has missing or invalid fields')
+    else if (hello.selfId === (link.provenId ?? hello.selfId)) this.#onHello(link, hello)
+    else link.close(`it proved the secret as ${link.provenId}, but is ${hello.selfId}`)
+  }
+
+  #onProofFrame(link: PeerLink, exchange: ProofExchange, frame: unknown): void {
+    const step = exchange.receive(frame, !this.admitsWithoutSecret)
+    switch (step.kind) {
+      case 'continues':
+        link.sendHandshake(step.response)
+        return
+      case 'rejected':
+        this.#rejectUnproven(link, step.reason, step.hello)
+        return
+      case 'skipped':
+        link.exchange = undefined
+        this.#onHello(link, step.hello)
+        return
+      case 'proven':
+        link.exchange = undefined
+        link.provenId = step.peerId
+        if (step.response !== undefined) link.sendHandshake(step.response)
+        else if (this.#isRedundant(link)) link.close('the peer has connected meanwhile')
+        else link.sendHandshake(this.#helloWithGreeting(step.peerId))
+        // Not only once the link is up, which a stranger with the same id could prevent.
+        this.#gate?.setProven(step.peerId, true)
+        this.#requireSecretIfProven()
+    }
+  }
+
+  /** Both replicas have dialled, and the other one was first. */
+  #isRedundant({ provenId }: PeerLink): boolean {
+    return provenId !== undefined && this.#links.get(provenId)?.provenId === provenId
+  }
+
+  /**
+   * The response repeats the peer's own values, so that a stranger learns nothing. A successor adds
+   * its claims: they must fence a former site that has an older release or an older secret.
+   */
+  #rejectUnproven(link: PeerLink, reason: string, hello: Hello | undefined): void {
+    if (hello !== undefined && link.peerId === '') {
+      const mirrored = { ...hello, selfId: hello.targetId, targetId: hello.selfId }
+      const own = this.#handlers.identity?.()
+      const claims = own?.supersedes && own.groupCommitted && { identity: { ...own, diskId: '' } }
+      link.sendHandshake({ ...rejectionOf(mirrored, reason), ...claims })
+    }
+    this.#reject(link, reason)
+    if (hello !== undefined) this.#handlers.onUnprovenIdentity?.(hello.identity)
+  }
+
+  #reject(link: PeerLink, reason: string): void {
+    this.#logOnce(link, reason, true)
+    this.#rejected.add(link)
+    link.closeAfterFlush(reason)
+  }
+
+  #requireSecretIfProven(): void {
+    if (!this.#gate?.requireIfAllProven(this.#peers.keys())) return
+    for (const link of this.#links.values()) {
+      if (link.provenId === undefined) link.close('it has not proven the secret')
+    }
+    this.#handlers.onSecretRequired?.()
+  }
+
+  #onHello(link: PeerLink, hello: Hello): void {
     const dialled = link.peerId !== ''
     const refusal = this.#rejection(link, hello)
     if (!dialled) {
       const id = hello.selfId
-      link.sendHello(refusal ? { ...this.#hello(id), refusal } : this.#helloWithGreeting(id))
+      link.sendHandshake(refusal ? { ...this.#hello(id), refusal } : this.#helloWithGreeting(id))
     }
     if (refusal) {
-      this.#logOnce(link, refusal, true)
-      this.#rejected.add(link)
-      link.closeAfterFlush(refusal)
+      this.#reject(link, refusal)
       return
     }
     link.peerId = hello.selfId
@@ -295,6 +393,8 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
     link.wasUp = true
     link.run = hello.run
     link.release = hello.release
+    this.#gate?.setProven(link.peerId, link.provenId !== undefined)
+    this.#gate?.setRejected(link.peerId, false)
     this.#entryCapacities.set(hello.selfId, hello.entryCapacityBytes ?? hello.maxEntryBytes)
     this.#greeting.delete(link)
     this.#replace(link)
@@ -326,12 +426,16 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
       this.#links.delete(link.peerId)
       this.#log('info', `peer ${link.peerId} disconnected (${link.address}): ${reason}`)
       this.#handlers.onDisconnected(link.peerId)
-    } else if (!link.wasUp && !this.#rejected.has(link)) {
+    } else if (!link.wasUp && !this.#rejected.has(link) && !this.#isRedundant(link)) {
       this.#logOnce(link, reason, false)
     }
     const dialer = this.#dialers.get(link.peerId)
-    if (dialer?.owns(link)) dialer.retry(this.#rejected.has(link))
-    else if (link.wasUp) dialer?.lost()
+    if (dialer?.owns(link)) {
+      const isRejected = this.#rejected.has(link)
+      const isCutOff = isRejected && link.exchange !== undefined && !this.#links.has(link.peerId)
+      this.#gate?.setRejected(link.peerId, isCutOff)
+      dialer.retry(isRejected)
+    } else if (link.wasUp) dialer?.lost()
   }
 
   #rejection(link: PeerLink, hello: Hello): string | undefined {
@@ -429,9 +533,11 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
       this.#greeting.add(link)
       return link
     }
-    const dialer = new PeerDialer(peer, options, newLink, (link) =>
-      link.sendHello(this.#helloWithGreeting(peer.id)),
-    )
+    const dialer = new PeerDialer(peer, options, newLink, (link) => {
+      const hello = this.#helloWithGreeting(peer.id)
+      link.exchange = this.#gate?.newExchange(hello)
+      link.sendHandshake(link.exchange?.open(!this.admitsWithoutSecret) ?? hello)
+    })
     this.#dialers.set(peer.id, dialer)
     if (atOnce) dialer.dial()
     else dialer.retry(true)
@@ -448,6 +554,7 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
     if (strangers.length >= MAX_STRANGERS)
       strangers[0]?.close('it sent no HELLO and was evicted for a new connection')
     const link = new PeerLink(this, '')
+    link.exchange = this.#gate?.newExchange(this.#hello(''))
     this.#greeting.add(link)
     link.attach(readAccepted(accepted, link), this.#tls?.acceptor)
   }

@@ -27,7 +27,7 @@ import {
   peerPayloadStart,
   writePeerHeader,
 } from './peer-frame.ts'
-import { asHello, type Hello } from './peer-hello.ts'
+import type { ProofExchange } from './peer-proof.ts'
 import { type ByteTaker, readByEvents } from './socket-reader.ts'
 import { TLS_HANDSHAKE, type TlsAcceptor } from './tls/acceptor.ts'
 import { ConnectionSniffer } from './tls/connection-sniffer.ts'
@@ -47,8 +47,8 @@ export interface PeerLinkOwner {
   readonly turn: Turn
   readonly selfId: string
   readonly maxQueuedBytes: number
-  /** The other node has sent its HELLO. The owner must set `up` or close the link. */
-  onHello(link: PeerLink, hello: Hello): void
+  /** A frame before the link is up, not yet validated. The last one must set `up` or close it. */
+  onHandshake(link: PeerLink, frame: unknown): void
   onMessage(from: string, message: PeerMessage, payload: Buffer, start: number, end: number): void
   /** A read has left a frame incomplete. */
   onReceiving(from: string, arrivedBytes: number): void
@@ -67,6 +67,10 @@ export class PeerLink implements ByteTaker {
   /** Whether both nodes have accepted each other. */
   up = false
   wasUp = false
+  /** Set while the nodes prove their secret. */
+  exchange: ProofExchange | undefined
+  /** The id under which the other node has proven it. */
+  provenId: string | undefined
   /** See the HELLO. */
   run: string | undefined
   release: string | undefined
@@ -159,8 +163,9 @@ export class PeerLink implements ByteTaker {
       : Math.min(this.#collecting.lowestPosition, this.#inFlight.lowestPosition)
   }
 
-  sendHello(hello: Hello): void {
-    encodePacked(this.#collecting, PeerFrameType.hello, hello, 0)
+  /** A HELLO, or a step of the proof before it. */
+  sendHandshake(frame: object): void {
+    encodePacked(this.#collecting, PeerFrameType.hello, frame, 0)
     this.#flushSoon()
   }
 
@@ -254,7 +259,7 @@ export class PeerLink implements ByteTaker {
   #onFrame(buffer: Buffer, start: number, end: number): boolean {
     const type = buffer[start + AT_TYPE]
     if (type === PeerFrameType.hello) {
-      this.#onHello(buffer, start)
+      this.#onHandshake(buffer, start)
     } else if (type !== PeerFrameType.ping) {
       const payloadStart = peerPayloadStart(buffer, start)
       const message = this.#decode(buffer, start, payloadStart)
@@ -272,17 +277,17 @@ export class PeerLink implements ByteTaker {
     }
   }
 
-  #onHello(buffer: Buffer, start: number): void {
+  #onHandshake(buffer: Buffer, start: number): void {
     const bodyBytes = peerPayloadStart(buffer, start) - start - PEER_HEADER_BYTES
-    let hello: Hello | undefined
+    let frame: unknown
     try {
-      hello = asHello(decodePacked(buffer, start, bodyBytes))
+      frame = decodePacked(buffer, start, bodyBytes)
     } catch (error) {
       this.#closeIfCorrupt(error)
       return
     }
-    if (hello && !this.up) this.#owner.onHello(this, hello)
-    else this.close(hello ? 'it sent a second HELLO' : 'its HELLO has missing or invalid fields')
+    if (this.up) this.close('it sent a second HELLO')
+    else this.#owner.onHandshake(this, frame)
   }
 
   #closeIfCorrupt(error: unknown): void {

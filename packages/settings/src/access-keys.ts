@@ -46,7 +46,7 @@ export class SignerSchema {
     check: (text) => problemOf(text, USER_FIELDS),
   })
   readonly innerClientAuthenticationCredentials: Setting<string> = secretSetting({
-    doc: 'The super user with which brokers sign requests to each other and to name servers, `{"accessKey":"…","secretKey":"…"}`; equal on all brokers and name servers.',
+    doc: 'The super user with which brokers sign requests to each other and to name servers, `{"accessKey":"…","secretKey":"…"}`; equal on all brokers and name servers. Replicas also prove its secret to each other.',
     defaultValue: '',
     check: (text) => problemOf(text, CREDENTIAL_FIELDS),
   })
@@ -58,6 +58,10 @@ export class SignerSchema {
 }
 
 export class AccessSchema extends SignerSchema {
+  readonly allowReplicasWithoutSecret: Setting<boolean> = booleanSetting({
+    doc: 'Admit replicas that do not prove the secret of innerClientAuthenticationCredentials, as for a downgrade to 0.7.0. Whoever reaches the replication port can then read and change the log (docs/operate/security.md#replication-ports). RingLedger only.',
+    defaultValue: false,
+  })
   readonly authorizationEnabled: Setting<boolean> = booleanSetting({
     doc: 'Check every request against the ACLs. Requires authenticationEnabled=true.',
     defaultValue: false,

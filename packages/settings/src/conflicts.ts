@@ -3,12 +3,11 @@
  * risky ones.
  */
 
-import { type ConfigRemarks, splitList, witnessProblem } from '@ringledger/base'
+import { type ConfigRemarks, isLoopbackHost, splitList, witnessProblem } from '@ringledger/base'
 import { alternateProblem } from './access-keys.ts'
 import type { BrokerKeys } from './broker-keys.ts'
 import { groupListenPortOf } from './group-address.ts'
 import { hasAuthentication, type NodeSettings } from './node-settings.ts'
-import { isLoopback } from './value-checks.ts'
 
 /** The size of a log entry beyond its body: headers, topic and up to 32 KiB of properties. */
 const ENTRY_OVERHEAD_BYTES = 64 * 1024
@@ -211,7 +210,7 @@ function checkGroupPort(settings: NodeSettings, report: Report): void {
     report('problems', key, message)
   }
   const ownHost = peers.find(({ id }) => id === dLegerSelfId)?.host
-  const isElsewhere = peers.some(({ host }) => host !== ownHost && !isLoopback(host))
+  const isElsewhere = peers.some(({ host }) => host !== ownHost && !isLoopbackHost(host))
   if (group.isShared && isElsewhere) {
     const message =
       `groupAddress=${groupAddress} is on the address of this replica, so it cannot fail over ` +
@@ -275,7 +274,7 @@ function checkRisks(
   }
   if (keys.enableDLegerCommitLog) checkIgnored(keys, report, lineOf)
   const others = settings.peers.filter((peer) => peer.id !== settings.dLegerSelfId)
-  if (isLoopback(settings.brokerIP1) && others.some((peer) => !isLoopback(peer.host))) {
+  if (isLoopbackHost(settings.brokerIP1) && others.some((peer) => !isLoopbackHost(peer.host))) {
     const message = `brokerIP1=${settings.brokerIP1}: clients on other hosts would connect to their own loopback address; set the address of this host`
     report('warnings', 'brokerIP1', message)
   }

@@ -32,4 +32,4 @@ export {
 export { hasBackup, objectStoreOf, parseBucketUrl } from './object-store-keys.ts'
 export { dataReplicas, formatPeers, type PeerAddress, parsePeers, withWitnesses } from './peers.ts'
 export { keepsUnconsumed } from './retention-keys.ts'
-export { checkNodeId, isLoopback } from './value-checks.ts'
+export { checkNodeId } from './value-checks.ts'

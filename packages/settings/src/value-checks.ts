@@ -1,8 +1,3 @@
-/** Validators of single values. Each returns an error message, or undefined. */
-
-import { isIP } from 'node:net'
-import { canonicalHost } from '@ringledger/base'
-
 /** Names of brokers, clusters and Raft groups become parts of topic names and file names. */
 export function checkName(text: string): string | undefined {
   if (!/^[%|a-zA-Z0-9_.-]+$/.test(text))
@@ -28,9 +23,4 @@ export function checkHours(text: string): string | undefined {
     .split(';')
     .every((hour) => /^\d{1,2}$/.test(hour.trim()) && Number(hour) < 24)
   return areHours ? undefined : 'must be hours of the day, 0 to 23: 04, or 04;16'
-}
-
-export function isLoopback(text: string): boolean {
-  const host = canonicalHost(text)
-  return host === 'localhost' || host === '::1' || (isIP(host) === 4 && host.startsWith('127.'))
 }

@@ -106,3 +106,9 @@ export function checkAdvertised(text: string): string | undefined {
 export function checkBindAddress(text: string): string | undefined {
   return isIP(text) === 0 ? 'must be an IP address of this host, or 0.0.0.0 for all' : undefined
 }
+
+/** Whether only this host can reach an address or a name. No name is resolved. */
+export function isLoopbackHost(text: string): boolean {
+  const host = canonicalHost(text)
+  return host === 'localhost' || host === '::1' || (isIP(host) === 4 && host.startsWith('127.'))
+}

@@ -82,7 +82,17 @@ export const LOG_EVENTS = {
   'raft.peer_rejected': {
     level: 'warn',
     meaning:
-      'A replica connection failed its handshake. Compare the settings and certificates of both sides.',
+      'A replica connection failed its handshake. Compare the settings, secrets and certificates of both sides.',
+  },
+  'raft.secret_not_required': {
+    level: 'warn',
+    meaning:
+      'The replication port admits replicas that do not prove the secret, as during an upgrade or a downgrade. Finish that procedure.',
+  },
+  'raft.secret_not_saved': {
+    level: 'warn',
+    meaning:
+      'The store could not record that replicas must prove the secret. It is required until the next start. Check the disk.',
   },
   'raft.peer_reconnected': {
     level: 'warn',

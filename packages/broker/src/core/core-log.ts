@@ -54,6 +54,8 @@ export interface RaftLog extends CoreLog {
   readonly health: OwnHealth
   readonly groupId: string
   readonly blocked: string
+  readonly admitsWithoutSecret?: boolean | undefined
+  readonly secretMismatchIds?: readonly string[] | undefined
   readonly replica: CoreReplica & { readonly raft: FollowerView }
   /** See `LedgerCore`. */
   changeMembers(change: MembershipChange, ended: (rejection: string) => void): void

@@ -1,6 +1,9 @@
 /** Derives the Raft log's settings from the broker's. */
+
+import { randomUUID } from 'node:crypto'
+import { isLoopbackHost } from '@ringledger/base'
 import { addressesOf, type LedgerSettings } from '@ringledger/engine/settings'
-import { isLoopback, isWitness, type NodeSettings } from '@ringledger/settings'
+import { isWitness, type NodeSettings } from '@ringledger/settings'
 
 /** Enough for everything in an entry except the message's body: header, fields and properties. */
 const ENTRY_EXTRA_BYTES = 128 * 1024
@@ -21,7 +24,7 @@ const WAIT_FOR_EXCUSED_MS = 7_000
  */
 function membersOf({ peers, brokerIP1 }: NodeSettings): NodeSettings['peers'] {
   const [only] = peers
-  if (only === undefined || peers.length > 1 || !isLoopback(only.host)) return peers
+  if (only === undefined || peers.length > 1 || !isLoopbackHost(only.host)) return peers
   return [{ ...only, host: brokerIP1 }]
 }
 
@@ -29,6 +32,21 @@ function membersOf({ peers, brokerIP1 }: NodeSettings): NodeSettings['peers'] {
 function foundingWaitMsOf({ foundingWaitMs, oldCommitLogWithoutIds }: NodeSettings): number {
   if (foundingWaitMs >= 0) return foundingWaitMs
   return oldCommitLogWithoutIds.length > 0 ? WAIT_FOR_EXCUSED_MS : Number.POSITIVE_INFINITY
+}
+
+function secretsOf({
+  access,
+  development,
+  allowReplicasWithoutSecret,
+}: NodeSettings): LedgerSettings['secrets'] {
+  // No replica ever joins a development broker.
+  if (development !== undefined) return { accepted: [randomUUID()], isOptional: false }
+  if (access?.innerCredentials === undefined) return undefined
+  const alternates = access.alternateCredentials ? [access.alternateCredentials.secretKey] : []
+  return {
+    accepted: [access.innerCredentials.secretKey, ...alternates],
+    isOptional: allowReplicasWithoutSecret,
+  }
 }
 
 export function maxEntryBytesOf({ maxMessageSize }: NodeSettings): number {
@@ -44,6 +62,7 @@ export function ledgerSettingsOf(settings: NodeSettings): LedgerSettings {
     foundingWaitMs: foundingWaitMsOf(settings),
     bindAddress: settings.bindAddress,
     ...(settings.tls?.peers !== undefined && { tls: settings.tls.peers }),
+    secrets: secretsOf(settings),
     preferredLeaderIds: settings.preferredLeaderIds,
     electionTimeoutMs: settings.electionTimeoutMs,
     heartbeatIntervalMs: settings.heartbeatIntervalMs,

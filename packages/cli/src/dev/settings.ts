@@ -1,9 +1,9 @@
 /** The configuration of the development broker: small, quick to start, and with all features on. */
 import { join } from 'node:path'
-import { formatHostPort, LedgerError } from '@ringledger/base'
+import { formatHostPort, isLoopbackHost, LedgerError } from '@ringledger/base'
 import { type BrokerConfig, loadBrokerConfig } from '@ringledger/config'
 import { firstAddress, systemEnvironment } from '@ringledger/config/environment'
-import { hasAuthentication, isLoopback } from '@ringledger/settings'
+import { hasAuthentication } from '@ringledger/settings'
 import type { DevOptions } from './options.ts'
 
 const MIB = 1024 * 1024
@@ -22,6 +22,8 @@ const DEFAULTS: Readonly<Record<string, string>> = {
   logLevel: 'warn',
   // There are no other replicas that could connect first.
   foundingWaitMs: '0',
+  // Users need no brokers' credentials, because `development` closes the replication port.
+  allowReplicasWithoutSecret: 'true',
   // A segment is filled with zeros at the start.
   mappedFileSizeCommitLog: String(16 * MIB),
   logArenaSizeBytes: String(16 * MIB),
@@ -64,7 +66,7 @@ export function devConfig(options: DevOptions, directory: string, ports: DevPort
   const keys = {
     ...DEFAULTS,
     // Unlike a `bindAddress` in one of Apache's files, `--host` is always somebody's choice.
-    allowAnonymous: String(!isLoopback(options.host)),
+    allowAnonymous: String(!isLoopbackHost(options.host)),
     ...options.settings,
     ...clientPortKeys(options, ports.broker),
     storePathRootDir: join(directory, 'store'),

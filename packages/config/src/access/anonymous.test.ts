@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { isLoopback } from '@ringledger/settings'
+import { isLoopbackHost } from '@ringledger/base'
 import * as fc from 'fast-check'
 import { loadBrokerConfig } from '../broker-config.ts'
 import { loadNameServerConfig } from '../name-server-config.ts'
@@ -76,7 +76,7 @@ test('no combination of addresses opens a port of a broker without users', () =>
   const isSafe = (given) => {
     try {
       const [bindAddress, , metricsHost] = addressesOf(given)
-      return isLoopback(bindAddress) && isLoopback(metricsHost)
+      return isLoopbackHost(bindAddress) && isLoopbackHost(metricsHost)
     } catch (error) {
       return error.code === 'BAD_CONFIG'
     }

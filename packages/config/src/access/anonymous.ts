@@ -7,11 +7,12 @@
 import { isIP } from 'node:net'
 import {
   type ConfigRemarks,
+  isLoopbackHost,
   parseHostPort,
   parseReportedAddress,
   splitList,
 } from '@ringledger/base'
-import { type BrokerKeys, isLoopback, parsePeers } from '@ringledger/settings'
+import { type BrokerKeys, parsePeers } from '@ringledger/settings'
 import type { ConfigEnvironment } from '../environment.ts'
 import { type ConfigSource, writtenEntry } from '../source.ts'
 
@@ -67,7 +68,7 @@ export function confineBroker(
     }),
   }
   const key = (Object.keys(hosts) as (keyof BrokerKeys)[]).find(
-    (one) => !hosts[one]?.every(isLoopback),
+    (one) => !hosts[one]?.every(isLoopbackHost),
   )
   let evidence: Evidence | undefined = key && [key, `${key}=${keys[key]} is meant for a network`]
   if (!isBound) evidence ??= containerEvidence(environment)
@@ -93,12 +94,12 @@ export function confineNameServer(
   const { bindAddress, kvConfigPath } = keys
   if (writtenEntry(source, 'bindAddress') !== undefined) {
     const text = `bindAddress=${bindAddress} is meant for a network`
-    if (!isLoopback(bindAddress)) report('name server', ['bindAddress', text], source, remarks)
+    if (!isLoopbackHost(bindAddress)) report('name server', ['bindAddress', text], source, remarks)
     return bindAddress
   }
   const remote = knownBrokers().find((address) => {
     const parsed = parseReportedAddress(address)
-    return typeof parsed !== 'string' && !isLoopback(parsed.host)
+    return typeof parsed !== 'string' && !isLoopbackHost(parsed.host)
   })
   const evidence: Evidence | undefined =
     remote === undefined
@@ -127,7 +128,7 @@ function report(
 
 /** `host` itself if it is a loopback address, and otherwise the usual one. */
 function addressOf(host = ''): string {
-  return isIP(host) !== 0 && isLoopback(host) ? host : LOOPBACK
+  return isIP(host) !== 0 && isLoopbackHost(host) ? host : LOOPBACK
 }
 
 function hostsIn(list: string): string[] {

@@ -13,6 +13,8 @@ export type LedgerHub = Pick<
 > & {
   /** If absent, every peer counts as connected. */
   isConnected?(id: string): boolean
+  readonly admitsWithoutSecret?: boolean
+  readonly secretMismatchIds?: readonly string[]
   entryCapacityBytes?(): number
   releaseOf?(id: string): string | undefined
   /** Applies a new membership configuration. If absent, every replica can reach every other. */

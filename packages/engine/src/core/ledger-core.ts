@@ -58,6 +58,7 @@ import type { LedgerHub, LedgerSurroundings } from './environment.ts'
 import { GroupHealth, HEALTH_REPORT } from './group-health.ts'
 import { healingOf, makeRaft, TICK_MS } from './make-raft.ts'
 import { OwnHealth, type WatchedOwner } from './own-health.ts'
+import { SecretRecord } from './secret-record.ts'
 import { nodeTickTimer, type TickTimer } from './tick-timer.ts'
 import { Ticker } from './ticker.ts'
 import { DISK_REPORT, WitnessDuties } from './witness-duties.ts'
@@ -205,7 +206,7 @@ export class LedgerCore {
     this.files = new LogFileReader(settings.store, environment.disk, (position) =>
       this.#storage.check(position),
     )
-    this.#hub = this.#makeHub(turn)
+    this.#hub = this.#makeHub(turn, recovered)
     this.replica = this.#makeReplica(recovered)
     this.#members = this.replica.raft.memberList
     this.#repairer = this.#makeRepairer(recovered)
@@ -500,6 +501,15 @@ export class LedgerCore {
     return this.replica.raft.blocked
   }
 
+  /** See `PeerHub`, like the next. */
+  get admitsWithoutSecret(): boolean | undefined {
+    return this.#hub.admitsWithoutSecret
+  }
+
+  get secretMismatchIds(): readonly string[] | undefined {
+    return this.#hub.secretMismatchIds
+  }
+
   #logBlock(): void {
     const { blocked } = this
     if (blocked === this.#loggedBlock) return
@@ -645,10 +655,11 @@ export class LedgerCore {
     )
   }
 
-  #makeHub(turn: Turn): LedgerHub {
+  #makeHub(turn: Turn, { identity }: Recovered): LedgerHub {
     const settings = this.#settings
-    const { makeHub } = this.#environment
+    const { makeHub, disk = new NodeDisk() } = this.#environment
     if (makeHub !== undefined) return makeHub(this.#hubHandlers())
+    const record = new SecretRecord(settings, disk, this.#hooks.log, identity)
     return new PeerHub<PeerMessage>(
       {
         selfId: settings.selfId,
@@ -662,10 +673,12 @@ export class LedgerCore {
         joins: settings.joins === true,
         program: settings.barrierChannel === CHANNEL_BARRIER ? 'library' : 'broker',
         tls: settings.tls,
+        secrets: settings.secrets,
+        awaitsProofs: record.awaitsProofs,
         turn,
         log: this.#hooks.log,
       },
-      this.#hubHandlers(),
+      { ...this.#hubHandlers(), onSecretRequired: () => record.save() },
     )
   }
 
@@ -700,6 +713,10 @@ export class LedgerCore {
       onGreeting: (id, greeting) => this.#hooks.onGreeting?.(id, greeting),
       identity: () => this.replica.raft.identity,
       checkIdentity: (id, identity) => this.#checkIdentity(id, identity),
+      onUnprovenIdentity: ({ supersedes, groupCommitted }) => {
+        const claim = supersedes?.find(({ groupId }) => groupId === this.groupId)
+        if (claim !== undefined && groupCommitted) this.#hooks.onSuperseded?.(claim)
+      },
       onConnected: (id, identity) => {
         this.#happens()
         this.replica.onPeerConnected(id, identity)

@@ -1,7 +1,12 @@
 /** Validates the options of `openLedger`, applies defaults and derives the components' settings. */
 
-import { LedgerError, witnessProblem } from '@ringledger/base'
-import { checkPeerTls, type PeerTlsSettings, TLS_MODES } from '@ringledger/network'
+import { isLoopbackHost, LedgerError, witnessProblem } from '@ringledger/base'
+import {
+  checkPeerTls,
+  type PeerSecrets,
+  type PeerTlsSettings,
+  TLS_MODES,
+} from '@ringledger/network'
 import { CHANNEL_BARRIER } from '@ringledger/protocol'
 import type { LedgerOptions, LedgerTls } from '../shared/ledger.ts'
 import { addressesOf, DEFAULT_FOUNDING_WAIT_MS, type LedgerSettings } from '../shared/settings.ts'
@@ -17,6 +22,8 @@ const MIN_ENTRY_BYTES = 64
 const MIN_ARENA_BYTES: number = 8 * MIB
 const ARENA_ENTRIES = 8
 const MIN_ELECTION_MS = 200
+/** Whoever reaches the port can try secrets, and whoever sees a handshake can do so offline. */
+const MIN_SECRET_CHARACTERS = 16
 const MAX_TIME_MS = 3_600_000
 
 type OptionType = 'boolean' | 'string' | 'number' | 'function' | 'array' | 'object'
@@ -30,6 +37,9 @@ const TYPES: Readonly<Record<keyof LedgerOptions, OptionType>> = {
   joins: 'boolean',
   foundingWaitMs: 'number',
   bindAddress: 'string',
+  secret: 'string',
+  alternateSecret: 'string',
+  allowReplicasWithoutSecret: 'boolean',
   tls: 'object',
   preferredLeaderId: 'string',
   electionTimeoutMs: 'number',
@@ -121,6 +131,7 @@ export function settingsOf(options: LedgerOptions): LedgerSettings {
       ? {}
       : { preferredLeaderIds: preferredLeaderId.split(';') }),
     ...(tls === undefined ? {} : { tls }),
+    secrets: secretsOf(options),
     store: {
       rootDirectory: directory,
       selfId,
@@ -130,6 +141,38 @@ export function settingsOf(options: LedgerOptions): LedgerSettings {
       ...(minimumFreeBytes === undefined ? {} : { minimumFreeBytes }),
     },
   }
+}
+
+function secretsOf(options: LedgerOptions): PeerSecrets | undefined {
+  const { secret, alternateSecret, allowReplicasWithoutSecret = false } = options
+  for (const [name, value] of Object.entries({ secret, alternateSecret })) {
+    if (value === undefined || value.length >= MIN_SECRET_CHARACTERS) continue
+    reject(
+      `${name} must have at least ${MIN_SECRET_CHARACTERS} characters: use a random one, such as from openssl rand -hex 32`,
+    )
+  }
+  if (secret === undefined) {
+    if (alternateSecret !== undefined) reject('alternateSecret needs secret')
+    return undefined
+  }
+  const alternates = alternateSecret === undefined ? [] : [alternateSecret]
+  return { accepted: [secret, ...alternates], isOptional: allowReplicasWithoutSecret }
+}
+
+/**
+ * Not part of `settingsOf`, because backups and restores open no port.
+ * @throws LedgerError BAD_CONFIG if other hosts could pose as a replica
+ */
+export function rejectUnprotected(options: LedgerOptions): void {
+  const { members = [], bindAddress = 'localhost', secret, tls } = options
+  if (members.length === 0 || options.allowReplicasWithoutSecret === true) return
+  if (secret !== undefined || tls?.mode === 'enforcing') return
+  const host = [...members.map((one) => one.host), bindAddress].find((one) => !isLoopbackHost(one))
+  if (host === undefined) return
+  reject(
+    `whoever reaches ${host} could pose as a replica, and read and change the log: give all replicas the same secret (ledger server --secret-file), ` +
+      "or tls with mode 'enforcing' (--peer-tls). On a network that only they can reach, allowReplicasWithoutSecret (--allow-replicas-without-secret) is enough",
+  )
 }
 
 function foundingWaitMsOf(options: LedgerOptions): number {

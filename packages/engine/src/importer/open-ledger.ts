@@ -42,7 +42,7 @@ import { allocateLedgerShared, type LedgerShared } from '../shared/log-memory.ts
 import { joiningOnlyIfNew, type LedgerSettings, memberIdsOf } from '../shared/settings.ts'
 import { CommittedLog } from './committed-log.ts'
 import { LedgerHandle } from './ledger-handle.ts'
-import { settingsOf } from './ledger-options.ts'
+import { rejectUnprotected, settingsOf } from './ledger-options.ts'
 import { codecOf, withoutEncoding, withValues } from './ledger-values.ts'
 import { LogReads } from './log-reads.ts'
 import { IN_MEMORY, inMemory } from './memory-directory.ts'
@@ -124,6 +124,7 @@ async function openIn(
   owner?: StateOwner,
 ): Promise<LedgerHandle> {
   const settings = settingsOf(options)
+  rejectUnprotected(options)
   const { log = warnOfErrors } = options
   try {
     const say: LedgerLog = (level, line, event) => log?.(level, withOptionNames(line), event)

@@ -9,6 +9,8 @@ const OPTIONS: Readonly<Record<string, string>> = {
   dLegerPeers: 'members',
   dLegerSelfId: 'selfId',
   dLegerWitnesses: '`witness` in members',
+  innerClientAlternateCredentials: 'alternateSecret',
+  innerClientAuthenticationCredentials: 'secret',
   logArenaSizeBytes: 'arenaBytes',
   mappedFileSizeCommitLog: 'segmentBytes',
   maxMessageSize: 'maxEntryBytes',

@@ -98,6 +98,18 @@ export interface LedgerOptions {
   readonly foundingWaitMs?: number
   /** The local address on which to listen for peers. Default: this replica's `host`. */
   readonly bindAddress?: string
+  /**
+   * At least 16 characters, equal on all replicas, which prove it to each other before they send
+   * anything else. Required with `members` on other hosts, unless `tls.mode` is `enforcing`.
+   */
+  readonly secret?: string | undefined
+  /** Accepted like `secret`, while that is being changed. */
+  readonly alternateSecret?: string | undefined
+  /**
+   * Admits replicas without the secret, as for a downgrade to 0.7.0. Whoever reaches the port can
+   * then read and change the log.
+   */
+  readonly allowReplicasWithoutSecret?: boolean | undefined
   /** TLS between replicas. Default: plaintext. */
   readonly tls?: LedgerTls
   /**

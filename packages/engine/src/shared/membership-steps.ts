@@ -86,6 +86,10 @@ export interface ReplicaStanding {
   readonly blocked: string
   /** It is on an empty or copied disk, and no leader has admitted it yet. */
   readonly isRecovering: boolean
+  /** It has a secret, but admits peers without one. */
+  readonly admitsWithoutSecret?: boolean | undefined
+  /** The peers that it cannot connect to because of the secret. */
+  readonly secretMismatchIds?: readonly string[] | undefined
 }
 
 interface Place {

@@ -1,7 +1,7 @@
 /** The settings of one replica: plain values, because they are passed in `workerData`. */
 import type { Role } from '@ringledger/consensus'
 import type { MemberAddress, Recovered, StoreConfig } from '@ringledger/io'
-import type { PeerTlsSettings } from '@ringledger/network'
+import type { PeerSecrets, PeerTlsSettings } from '@ringledger/network'
 import type { LedgerMember } from './ledger.ts'
 
 export type GroupMember = LedgerMember
@@ -70,6 +70,8 @@ export interface LedgerSettings {
   readonly bindAddress: string
   /** TLS between replicas; plaintext if absent. */
   readonly tls?: PeerTlsSettings
+  /** What replicas prove to each other; absent: nothing. */
+  readonly secrets?: PeerSecrets | undefined
   /** The replica that should be the leader whenever possible; none by default. */
   readonly preferredLeaderId?: string
   /** Several such replicas, in order of preference. Overrides `preferredLeaderId`. */

@@ -115,6 +115,7 @@ export interface StoreLayout {
   readonly lostPath: string
   readonly identityPath: string
   readonly anchorPath: string
+  readonly secretRequiredPath: string
   readonly currentTermPath: string
   readonly checkpointPath: string
 }
@@ -184,6 +185,7 @@ export function storeLayout(config: StoreConfig): StoreLayout {
     lostPath: join(directory, 'ringledger-lost'),
     identityPath: join(directory, 'ringledger-identity'),
     anchorPath: join(directory, 'ringledger-anchor'),
+    secretRequiredPath: join(directory, 'ringledger-secret-required'),
     currentTermPath: join(directory, 'currterm'),
     checkpointPath: join(directory, 'checkpoint'),
   }

@@ -1,4 +1,5 @@
 /** `ledger server`: runs one member of a group until SIGINT or SIGTERM. */
+import { readFileSync } from 'node:fs'
 import {
   type DebugSink,
   isLogged,
@@ -12,7 +13,7 @@ import {
   visible,
 } from '@ringledger/base'
 import type { LedgerOptions, LedgerTls, RoleEvent } from '@ringledger/engine'
-import { Option } from 'commander'
+import { type Command, Option } from 'commander'
 import { addressText, clientsOfPeers, type MemberAddress, parsePeers } from '../peers.ts'
 import type { RunningLedgerServer } from '../server/ledger-server.ts'
 import { type AddCommand, type CommandIo, count, ExitCode, sayFailure } from './command.ts'
@@ -27,6 +28,9 @@ interface Options extends ServerTlsOptions {
   readonly storeDir?: string
   readonly storeBaseDir?: string
   readonly bind?: string
+  readonly allowAnonymous?: boolean
+  readonly secretFile?: string
+  readonly allowReplicasWithoutSecret?: boolean
   readonly peerTls: LedgerTls['mode']
   readonly peerCert?: string
   readonly peerKey?: string
@@ -76,18 +80,8 @@ export const addServer: AddCommand = (program, io, ended) => {
     .option('-s, --store-dir <path>', 'where the log is stored (required)')
     .addOption(new Option('--store-base-dir <path>', "DLedger's name for --store-dir").hideHelp())
     .option('--bind <address>', 'local address of both ports (default: the host in --peers)')
-  withServerTls(command)
-    .addOption(
-      new Option('--peer-tls <mode>', 'TLS between replicas; permissive also accepts plaintext')
-        .choices(['disabled', 'permissive', 'enforcing'])
-        .default('disabled'),
-    )
-    .option('--peer-cert <file>', 'certificate that this replica presents to the others (PEM)')
-    .option('--peer-key <file>', 'key of that certificate')
-    .option(
-      '--peer-trust <file>',
-      'CA certificate of the replicas (default: all share --peer-cert)',
-    )
+    .option('--allow-anonymous', 'serve clients on other hosts without a certificate')
+  withPeerProtection(withServerTls(command))
     .option('--preferred-leader-id <id>', 'the replica that leads whenever possible')
     .addOption(
       new Option(
@@ -122,6 +116,26 @@ export const addServer: AddCommand = (program, io, ended) => {
     })
 }
 
+function withPeerProtection(command: Command): Command {
+  return command
+    .option(
+      '--secret-file <file>',
+      'the secret that replicas prove to each other; a second line is accepted too',
+    )
+    .option('--allow-replicas-without-secret', 'admit whoever reaches the port as a replica')
+    .addOption(
+      new Option('--peer-tls <mode>', 'TLS between replicas; permissive also accepts plaintext')
+        .choices(['disabled', 'permissive', 'enforcing'])
+        .default('disabled'),
+    )
+    .option('--peer-cert <file>', 'certificate that this replica presents to the others (PEM)')
+    .option('--peer-key <file>', 'key of that certificate')
+    .option(
+      '--peer-trust <file>',
+      'CA certificate of the replicas (default: all share --peer-cert)',
+    )
+}
+
 async function run(options: Options, io: CommandIo): Promise<void> {
   const { say, log } = logTo(io, options)
   const { members, clients } = membersOf(options)
@@ -134,6 +148,7 @@ async function run(options: Options, io: CommandIo): Promise<void> {
     ledger,
     clients,
     ...(options.bind === undefined ? {} : { bindAddress: options.bind }),
+    allowAnonymous: options.allowAnonymous,
     tls: serverTlsOf(options),
     log,
   })
@@ -200,6 +215,8 @@ function ledgerOptions(
     ...given('members', members),
     ...given('joins', options.join),
     ...given('bindAddress', options.bind),
+    ...secretsIn(options.secretFile),
+    allowReplicasWithoutSecret: options.allowReplicasWithoutSecret,
     tls: tlsOf(options),
     ...given('preferredLeaderId', options.preferredLeaderId),
     ...given('segmentBytes', options.segmentBytes),
@@ -207,6 +224,25 @@ function ledgerOptions(
     ...given('electionTimeoutMs', options.electionTimeout),
     ...given('heartbeatIntervalMs', options.heartbeat),
   }
+}
+
+/** From a file, because all users of a host can read a command line. */
+function secretsIn(path: string | undefined): Pick<LedgerOptions, 'secret' | 'alternateSecret'> {
+  if (path === undefined) return {}
+  let text: string
+  try {
+    text = readFileSync(path, 'utf8')
+  } catch (error) {
+    throw new LedgerError('BAD_CONFIG', `cannot read --secret-file: ${(error as Error).message}`)
+  }
+  const [secret = '', alternateSecret, ...more] = text.trim().split(/\s*\n\s*/)
+  if (more.length > 0) {
+    throw new LedgerError(
+      'BAD_CONFIG',
+      `--secret-file ${path} must have one secret, or two on separate lines`,
+    )
+  }
+  return { secret, alternateSecret }
 }
 
 function tlsOf({ peerTls, peerCert, peerKey, peerTrust }: Options): LedgerTls {

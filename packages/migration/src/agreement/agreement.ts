@@ -121,6 +121,7 @@ export class LegacyLogAgreement {
         joins: joins === true,
         program: 'broker',
         tls,
+        secrets: ledger.secrets,
         log: (level, line, event) => {
           if (level !== 'info') this.#broker.log(level, line, event)
         },

@@ -65,6 +65,7 @@ import {
   findUnreachableReplicas,
 } from './servers/replica-findings.ts'
 import { findKeptLogs } from './servers/retention-findings.ts'
+import { findSecretMismatches } from './servers/secret-findings.ts'
 import {
   findDeadStandbyAddresses,
   findLostPrimarySites,
@@ -92,6 +93,7 @@ const AVAILABILITY_CHECKS: readonly Check[] = [
   findUnroutedLeaders,
   findDeadGroupAddresses,
   findMissingReplicas,
+  findSecretMismatches,
   findDegradedReplicas,
 ]
 

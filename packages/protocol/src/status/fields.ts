@@ -109,6 +109,10 @@ export const CONDITIONAL_FIELDS = {
   raftGroupId: 'text',
   raftBlocked: 'text',
   raftRecovering: 'flag',
+  /** If it has a secret, but admits replicas without one. */
+  raftAdmitsWithoutSecret: 'flag',
+  /** If there are peers that it cannot connect to because of the secret. */
+  raftSecretMismatches: 'text',
 
   /** If this replica or a connected peer is degraded. */
   raftDegraded: 'degradations',

@@ -4,8 +4,7 @@
  * written.
  */
 import { isIP } from 'node:net'
-import { LedgerError } from '@ringledger/base'
-import { isLoopback } from '@ringledger/settings'
+import { isLoopbackHost, LedgerError } from '@ringledger/base'
 
 export const MAX_GROUPS = 9
 const GROUP_PORT = 10901
@@ -120,7 +119,7 @@ function checkRelays(
   if (floatingIp !== undefined) {
     reject('a broker group has one group address: use --floating-ip or --relay, not both')
   }
-  const loopback = relays.find(isLoopback)
+  const loopback = relays.find(isLoopbackHost)
   if (loopback !== undefined) {
     reject(
       `--relay ${loopback} would put a loopback address into all routes: omit --relay, and run ` +

@@ -18,6 +18,7 @@ import { responds } from '../../doctor/facts/group-state.ts'
 import { uncheckedHints } from '../../doctor/facts/unchecked.ts'
 import { relayHint } from '../../doctor/servers/relay-hint.ts'
 import { findReservesInUse, roundTripHint } from '../../doctor/servers/replica-findings.ts'
+import { openReplicationHint } from '../../doctor/servers/secret-findings.ts'
 import { findStandbyProblems, siteHints } from '../../doctor/servers/standby-findings.ts'
 
 const PAUSE_MS = 500
@@ -101,6 +102,7 @@ async function check(
       hint:
         siteHints(facts) +
         roundTripHint(facts) +
+        openReplicationHint(facts) +
         missedHint(facts) +
         unsubscribedHint(facts) +
         quotaHint(facts),

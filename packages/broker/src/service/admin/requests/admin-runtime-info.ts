@@ -255,6 +255,8 @@ function identity(
     raftGroupId: role.standing?.groupId,
     raftBlocked: role.standing?.blocked,
     raftRecovering: role.standing?.isRecovering,
+    raftAdmitsWithoutSecret: role.standing?.admitsWithoutSecret || undefined,
+    raftSecretMismatches: role.standing?.secretMismatchIds?.join(', ') || undefined,
     diskFull: diskFull(),
     // Each `DiskLevel` rejects one more kind.
     diskLevel: (['message', 'copy', 'record'] as const).filter(diskFull).length as DiskLevel,
