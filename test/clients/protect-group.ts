@@ -119,6 +119,7 @@ function certificate({ directory }: Cluster): Settings {
     'tls.test.mode.enable': 'false',
     'tls.server.certPath': join(directory, 'server.pem'),
     'tls.server.keyPath': join(directory, 'server.key'),
+    'tls.client.trustCertPath': join(directory, 'server.pem'),
   }
 }
 

@@ -25,11 +25,13 @@ test('a plaintext application sends with its signature, and the port is bound to
       'tls.test.mode.enable': 'false',
       'tls.server.certPath': certPath,
       'tls.server.keyPath': keyPath,
+      // The name server generates its certificate.
+      'tls.client.authServer': 'false',
     },
   })
   t.after(() => cluster.stop())
   await cluster.boot('n0')
-  const relay = await startLocalRelay(cluster, 'tls.enable=true')
+  const relay = await startLocalRelay(cluster, 'tls.enable=true', 'tls.client.authServer=false')
   const route = { code: RequestCode.GET_ROUTEINFO_BY_TOPIC, ext: { topic: cluster.name } }
   const { body } = await eventually(() => ask(relay.nameServer, route), { what: 'a route' })
   const { 0: master, ...others } = parseJsonBody(body).brokerDatas[0].brokerAddrs

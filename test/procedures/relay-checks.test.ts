@@ -49,12 +49,15 @@ async function joinAsGo(t, address: string): Promise<void> {
 
 test("a relay's certificate, its name servers, and clients that bypass it", async (t) => {
   const brokers = cluster()
-  const admin = (...words) => runAdmin([...words, '-n', brokers.nameServer])
+  // The brokers generate their certificates.
+  const unverified = 'tls.client.authServer=false'
+  const admin = (...words) =>
+    runAdmin([...words, '-n', brokers.nameServer], { JAVA_OPT: `-D${unverified}` })
   const authority = new TestCa(t)
   const { certPath, keyPath } = authority.sign('relay')
   const endsAtSeconds = backdate(certPath)
   const path = await pathTo(t, brokers.nameServer)
-  const tls = [`tls.server.certPath=${certPath}`, `tls.server.keyPath=${keyPath}`]
+  const tls = [`tls.server.certPath=${certPath}`, `tls.server.keyPath=${keyPath}`, unverified]
   const relay = await startRelay(brokers, '-n', path.address, 'tls.test.mode.enable=false', ...tls)
   t.after(() => relay.process.end('SIGKILL'))
   const reaches = (name, isWanted) =>

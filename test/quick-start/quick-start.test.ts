@@ -162,12 +162,9 @@ test('a cluster with --secure demands its certificates, and stays secure', async
     })
   assert.match((await list('--credentials', keys)).stdout, /admin/)
   assert.match((await list()).stderr, /username cannot be null/)
-  for (const words of ['consumeMessage', 'consumeMessage --tls']) {
-    assert.match(
-      (await admin(words)).stderr,
-      /it may require TLS \(--tls\) or a client certificate/,
-    )
-  }
+  const { stderr: plain } = await admin('consumeMessage')
+  assert.match(plain, /it may require TLS \(--tls\) or a client certificate/)
+  assert.match((await admin('consumeMessage --tls')).stderr, /not trusted.*trustCertPath/s)
   assert.equal((await run('restart n0')).code, 0)
   assert.equal((await run('status')).code, 0)
   const configFile = join(directory, 'broker-n0.conf')

@@ -43,6 +43,8 @@ export class SecuredGateway {
       'tls.server.certPath': this.certPath,
       'tls.server.keyPath': keyPath,
       'tls.enable': 'true',
+      // The brokers generate their certificates.
+      'tls.client.authServer': 'false',
     })
     this.#endpoint = gateway.endpoint
   }

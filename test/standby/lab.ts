@@ -80,7 +80,8 @@ export class SiteLab {
       (side) =>
         `-Dtls.${side}.mode=enforcing -Dtls.${side}.certPath=${certPath} -Dtls.${side}.keyPath=${keyPath}`,
     )
-    this.#environment = { ...process.env, JAVA_OPT: `-Dtls.enable=true ${ports.join(' ')}` }
+    const client = `-Dtls.enable=true -Dtls.client.trustCertPath=${certPath}`
+    this.#environment = { ...process.env, JAVA_OPT: `${client} ${ports.join(' ')}` }
   }
 
   path(...names: string[]): string {

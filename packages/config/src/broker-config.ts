@@ -45,7 +45,7 @@ import {
   writtenEntry,
 } from './source.ts'
 import { networkThreadsFor, threadLayoutFor } from './thread-defaults.ts'
-import { isTlsKey, readTlsSettings, writtenTls } from './tls/tls-config.ts'
+import { isTlsKey, readTlsSettings, warnOfMissingCa, writtenTls } from './tls/tls-config.ts'
 import { checkJavaOptions, withoutUnsupportedFeatures } from './unsupported-features.ts'
 
 export interface BrokerConfig {
@@ -88,6 +88,7 @@ export function readBrokerConfig(
   checkJavaOptions(environment.variables, remarks)
   const entries = withoutUnsupportedFeatures(withNewSpelling(source, remarks), remarks, OUR_KEYS)
   const tls = readTlsSettings(entries, environment.variables, remarks)
+  warnOfMissingCa(tls.client, remarks)
   const others = entries.filter(({ key }) => !isTlsKey(key))
   const read = readSettings(brokerSchema, others, BROKER_KEYS)
   pushAll(remarks.problems, read.problems)

@@ -6,7 +6,7 @@ import type { ConfigRemarks } from '@ringledger/base'
 import type { TlsClientSettings } from '@ringledger/network'
 import type { RelayTls } from '@ringledger/relay'
 import { formatRemarks, readConfigSource, reject } from './source.ts'
-import { isTlsKey, readTlsSettings } from './tls/tls-config.ts'
+import { isTlsKey, readTlsSettings, warnOfMissingCa } from './tls/tls-config.ts'
 
 export interface RelayConfig {
   readonly tls: RelayTls
@@ -32,10 +32,18 @@ export function loadRelayConfig(
     ...source.entries.filter(({ key }) => isOwn(key)),
     { key: 'tls.peer.mode', value: 'disabled', line: 0 },
   ]
-  const asked = readTlsSettings(entries, variables, { problems: [], warnings: [] }).client
+  const unreported = { problems: [], warnings: [] }
+  const asked = readTlsSettings(entries, variables, unreported).client
   // A client with TLS gets TLS to the broker, whatever the name servers need.
   const withTls = [...entries, { key: 'tls.enable', value: 'true', line: 0 }]
-  const { server, client } = readTlsSettings(withTls, variables, remarks)
+  const given = readTlsSettings(withTls, variables, unreported)
+  // Without any TLS setting, its clients have accepted a generated certificate, as gRPC clients do
+  // by default, and the brokers have such certificates too.
+  const isConfigured =
+    asked !== undefined || !given.server.selfSigned || given.client?.trustCertPath !== ''
+  const defaults = { 'tls.client.authServer': isConfigured }
+  const { server, client } = readTlsSettings(withTls, variables, remarks, defaults)
+  if (asked !== undefined || server.mode !== 'disabled') warnOfMissingCa(client, remarks)
   if (remarks.problems.length > 0) reject(source, remarks.problems)
   return {
     tls: { server, client: client as TlsClientSettings },

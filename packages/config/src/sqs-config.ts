@@ -6,7 +6,7 @@ import { type ConfigRemarks, pushAll, readSettings } from '@ringledger/base'
 import type { TlsSettings } from '@ringledger/network'
 import { SignerSchema, usersIn } from '@ringledger/settings'
 import { formatRemarks, readConfigSource, reject, writtenEntry } from './source.ts'
-import { isTlsKey, readTlsSettings } from './tls/tls-config.ts'
+import { isTlsKey, readTlsSettings, warnOfMissingCa } from './tls/tls-config.ts'
 
 export interface SqsConfig {
   readonly tls: TlsSettings
@@ -34,6 +34,7 @@ export function loadSqsConfig(
   const entries = source.entries.filter(({ key }) => isOwn(key))
   const withoutPeers = [...entries, { key: 'tls.peer.mode', value: 'disabled', line: 0 }]
   const tls = readTlsSettings(withoutPeers, variables, remarks)
+  warnOfMissingCa(tls.client, remarks)
   const written = source.entries.filter(({ key }) => key === CREDENTIALS)
   const signers = readSettings({ ...new SignerSchema() }, written, new Set())
   pushAll(remarks.problems, signers.problems)

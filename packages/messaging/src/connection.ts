@@ -84,7 +84,8 @@ export class Connection {
     socket.on('error', (error) => {
       const isUntrusted = !isAccepted && (socket as TLSSocket).authorizationError
       const code = isUntrusted ? 'BAD_CONFIG' : 'UNAVAILABLE'
-      this.close(wrapped(code, `the connection to ${address} failed`, error))
+      const advice = isUntrusted ? ' (the option tls.ca names the CAs to trust)' : ''
+      this.close(wrapped(code, `the connection to ${address} failed${advice}`, error))
     })
     socket.on('close', () => this.#end('closed the connection'))
     this.#timer = setInterval(() => this.#tick(), TICK_MS)

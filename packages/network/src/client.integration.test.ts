@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { X509Certificate } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { type TestContext, test } from 'node:test'
+import { getCACertificates, setDefaultCACertificates } from 'node:tls'
 import { LedgerError } from '@ringledger/base'
 import {
   decodeCommand,
@@ -162,8 +163,17 @@ test('a client speaks TLS, and checks the server if it is told so', async (t) =>
   const trustCertPath = new TestCa(t, 'Other CA').certPath
   const careful = { ...NO_TLS_FILES, trustCertPath, verifiesServer: true }
   const stranger = new RemotingClient({ tls: careful })
-  await assert.rejects(stranger.connect(address), /no connection with .*: .*certificate/)
+  await assert.rejects(stranger.connect(address), /is not trusted .*tls.client.trustCertPath/)
   assert.equal(stranger.connected, false)
+  // A public CA certifies everybody, so its certificate must name the host.
+  const defaults = getCACertificates()
+  setDefaultCACertificates([readFileSync(authority.certPath, 'utf8')])
+  t.after(() => setDefaultCACertificates(defaults))
+  const trustsPublic = new RemotingClient({ tls: { ...careful, trustCertPath: '' } })
+  await assert.rejects(
+    trustsPublic.connect(address),
+    /is not trusted \(Hostname\/IP does not match/,
+  )
   const missing = new RemotingClient({ tls: { ...careful, trustCertPath: '/missing.pem' } })
   await assert.rejects(missing.connect(address), /cannot read \/missing.pem: there is no such file/)
   const clear = await listening(t, { onFrame: () => {} })

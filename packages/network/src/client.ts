@@ -20,7 +20,7 @@ import {
 import { remotingFrameLength } from './connection.ts'
 import { FrameReader, ReadBudget } from './frame-reader.ts'
 import { dialSocket } from './socket-reader.ts'
-import { clientOptions } from './tls/dialing.ts'
+import { clientOptions, untrustedReason } from './tls/dialing.ts'
 import type { TlsClientSettings } from './tls/settings.ts'
 
 /** A command without `opaque`, which the client sets. */
@@ -176,7 +176,8 @@ export class RemotingClient {
       socket.setNoDelay(true)
       socket.on('drain', () => this.onDrain?.())
       socket.on('error', (error) => {
-        failure = error
+        const reason = untrustedReason(socket, error, this.#options.tls?.trustAdvice)
+        failure = reason === undefined ? error : new Error(reason, { cause: error })
         this.#closeReason ||= error.message
       })
       socket.once('close', () => {

@@ -7,7 +7,7 @@ import { runAdmin } from '../../../packages/mqadmin/src/cluster-fake.ts'
 import { runNameServer } from '../../../packages/name-server/src/index.ts'
 import { serverSettings, TestCa } from '../../../packages/network/src/tls/certificates-fake.ts'
 
-/** That breaks the signature, which `mqadmin` does not verify by default. */
+/** That breaks the signature, so `mqadmin` must not verify it. */
 function backdate(certPath: string): void {
   const { raw } = new X509Certificate(readFileSync(certPath))
   raw.write('2001', raw.indexOf('99991231'))
@@ -22,7 +22,9 @@ test('certificateEnds: the files are replaced', async (t) => {
   const server = await runNameServer({ listenPort: 0, host: '127.0.0.1', tls })
   t.after(() => server.close())
   const findings = async () => {
-    const { out } = await runAdmin(['doctor', '--tls', '--json', '-n', `127.0.0.1:${server.port}`])
+    const words = ['doctor', '--tls', '--json', '-n', `127.0.0.1:${server.port}`]
+    const JAVA_OPT = '-Dtls.client.authServer=false'
+    const { out } = await runAdmin(words, { JAVA_OPT })
     return JSON.parse(out).filter(({ kind }) => kind !== 'noBroker')
   }
   const [{ kind, advice }] = await findings()

@@ -6,6 +6,7 @@ import { type TestContext, test } from 'node:test'
 import type { ConfigRemarks } from '@ringledger/base'
 import { parseProperties } from '@ringledger/base'
 import { makeSelfSigned } from '@ringledger/network'
+import { loadRelayConfig } from '../relay-config.ts'
 import { describeTls, readClientTls, readTlsSettings } from './tls-config.ts'
 
 function read(text: string, variables: Record<string, string> = {}) {
@@ -37,13 +38,13 @@ test('the file of the server counts more than tls.properties, and that more than
   const files = `tls.server.certPath=${certPath}\ntls.server.keyPath=${keyPath}\n`
   writeFileSync(path, `${files}tls.server.need.client.auth=optional\n`)
   const JAVA_OPT = `-server -Dtls.config.file=${path} -Dtls.server.mode=ENFORCING`
-  const own = 'tls.server.need.client.auth=require\ntls.server.authClient=true'
+  const own = `tls.server.need.client.auth=require\ntls.server.trustCertPath=${certPath}`
   const { server, client, problems } = read(own, { JAVA_OPT })
   assert.deepEqual(problems, [])
   assert.equal(server.mode, 'enforcing')
   assert.deepEqual([server.selfSigned, server.certPath], [false, certPath])
-  assert.equal(server.clientCertificate, 'require')
-  assert.equal(client?.verifiesServer, false, 'who demands TLS also speaks it')
+  assert.deepEqual([server.clientCertificate, server.verifiesClients], ['require', true])
+  assert.equal(client?.verifiesServer, true, 'who demands TLS also speaks it')
   assert.equal(read('useTLS=false', { JAVA_OPT }).client, undefined)
   assert.ok(read('useTLS=true').client)
   assert.equal(describeTls(server), `TLS: enforcing, with the certificate in ${certPath}`)
@@ -57,6 +58,7 @@ test('less protection than the settings ask for is rejected', (t) => {
     ['tls.server.mode=enforcing\ntls.test.mode.enable=false', /there is no certificate/],
     ['tls.server.need.client.auth=require', /verifying clients requires a server certificate/],
     [`${files}tls.server.authClient=true`, /needs tls.server.need.client.auth=require/],
+    [`${files}tls.server.need.client.auth=require`, /set tls.server.trustCertPath/],
     [`tls.server.certPath=${certPath}`, /needs its key/],
     ['tls.server.certPath=/none.pem\ntls.server.keyPath=/none.key', /there is no such file/],
     [`tls.server.certPath=${certPath}\ntls.server.keyPath=${certPath}`, /tls.server: cannot use/],
@@ -74,16 +76,35 @@ test('less protection than the settings ask for is rejected', (t) => {
       text,
     )
   }
-  const any = `${files}tls.server.need.client.auth=require`
+  const any = `${files}tls.server.need.client.auth=require\ntls.server.authClient=false`
   assert.match(read(any).warnings[0]!.message, /clients may present any certificate/)
   assert.match(read(`${files}tls.test.mode.enable=true`).warnings[0]!.message, /is ignored/)
+})
+
+test('a relay verifies the brokers, unless it has no TLS setting at all', (t) => {
+  const { certPath, keyPath } = filesIn(t)
+  const verifies = (keys) => loadRelayConfig(undefined, keys, {}).tls.client.verifiesServer
+  assert.equal(verifies({}), false)
+  assert.equal(verifies({ 'tls.enable': 'true', 'tls.client.authServer': 'false' }), false)
+  for (const keys of [
+    { 'tls.enable': 'true' },
+    { 'tls.server.mode': 'enforcing' },
+    { 'tls.client.authServer': 'true' },
+    { 'tls.client.trustCertPath': certPath },
+    { 'tls.server.certPath': certPath, 'tls.server.keyPath': keyPath },
+  ]) {
+    assert.equal(verifies(keys), true, JSON.stringify(keys))
+  }
+  assert.deepEqual(loadRelayConfig(undefined, {}, {}).warnings, [])
+  const { warnings } = loadRelayConfig(undefined, { 'tls.enable': 'true' }, {})
+  assert.match(warnings.join(), /tls.client.trustCertPath is not set/)
 })
 
 test('a client speaks TLS when an option or JAVA_OPT says so', () => {
   const remarks: ConfigRemarks = { problems: [], warnings: [] }
   assert.equal(readClientTls({}, false, remarks), undefined)
-  assert.equal(readClientTls({}, true, remarks)?.verifiesServer, false)
-  const JAVA_OPT = '-Dtls.enable=true -Dtls.client.authServer=true'
-  assert.equal(readClientTls({ JAVA_OPT }, false, remarks)?.verifiesServer, true)
+  assert.equal(readClientTls({}, true, remarks)?.verifiesServer, true)
+  const JAVA_OPT = '-Dtls.enable=true -Dtls.client.authServer=false'
+  assert.equal(readClientTls({ JAVA_OPT }, false, remarks)?.verifiesServer, false)
   assert.deepEqual(remarks.problems, [])
 })

@@ -48,13 +48,26 @@ export function readTlsSettings(
   entries: readonly ConfigEntry[],
   variables: Variables,
   remarks: ConfigRemarks,
+  defaults: Partial<TlsKeys> = {},
 ): TlsSettings {
-  const keys = readKeys(entries, variables, remarks)
+  const keys = readKeys(entries, variables, remarks, defaults)
   const server = serverSettings(keys, remarks)
   const peers = peerSettings(keys, remarks)
   const asksForTls = keys['tls.enable'] || String(server.mode === 'enforcing')
   if (asksForTls !== 'true') return { server, peers }
   return { server, peers, client: clientSettings(keys, remarks) }
+}
+
+/** For a server that connects to brokers, whose addresses a public CA rarely certifies. */
+export function warnOfMissingCa(
+  client: TlsClientSettings | undefined,
+  remarks: ConfigRemarks,
+): void {
+  if (!client?.verifiesServer || client.trustCertPath !== '') return
+  const message =
+    'tls.client.trustCertPath is not set, so other servers need a certificate for their address ' +
+    'from a CA that Node.js trusts: set it, or tls.client.authServer=false for test certificates'
+  remarks.warnings.push({ line: 0, message })
 }
 
 /** The log line that describes a server's TLS mode. */
@@ -83,6 +96,7 @@ function readKeys(
   entries: readonly ConfigEntry[],
   variables: Variables,
   remarks: ConfigRemarks,
+  ownDefaults: Partial<TlsKeys> = {},
 ): TlsKeys {
   const own = entries
     .filter(({ key }) => isTlsKey(key))
@@ -110,7 +124,7 @@ function readKeys(
   take(entriesOfFile(file, remarks), file?.value ?? DEFAULT_FILE)
   take(own, '')
   const defaults = Object.entries(tlsSchema).map(([key, { defaultValue }]) => [key, defaultValue])
-  return { ...Object.fromEntries(defaults), ...values } as TlsKeys
+  return { ...Object.fromEntries(defaults), ...ownDefaults, ...values } as TlsKeys
 }
 
 /** Java takes these words in any case. */
@@ -156,7 +170,8 @@ function serverSettings(keys: TlsKeys, remarks: ConfigRemarks): TlsSettings['ser
   const files = filesOf(keys, 'server')
   const selfSigned = (keys['tls.test.mode.enable'] || String(files.certPath === '')) === 'true'
   const clientCertificate = keys['tls.server.need.client.auth']
-  const verifiesClients = keys['tls.server.authClient']
+  const verifiesClients =
+    (keys['tls.server.authClient'] || String(clientCertificate === 'require')) === 'true'
   const balancers = splitList(keys.proxyProtocolFrom)
   const server = {
     ...files,
@@ -192,10 +207,11 @@ function serverSettings(keys: TlsKeys, remarks: ConfigRemarks): TlsSettings['ser
     if (mode === 'enforcing') reject(`tls.server.mode=enforcing, but ${missing}`)
     return { ...server, mode: 'disabled' }
   }
+  if (verifiesClients && files.trustCertPath === '') {
+    reject('verifying clients requires the certificate of their CA: set tls.server.trustCertPath')
+  }
   if (clientCertificate === 'require' && !verifiesClients) {
-    warn(
-      'clients may present any certificate, even a self-signed one: tls.server.authClient=true verifies it',
-    )
+    warn('clients may present any certificate, even a self-signed one: tls.server.authClient=false')
   }
   if (clientCertificate === 'require' && mode === 'permissive') {
     warn('plaintext clients need no certificate: tls.server.mode=enforcing rejects them')

@@ -48,10 +48,9 @@ class TlsSchema {
     defaultValue: 'none',
     choices: ['none', 'optional', 'require'] as const,
   })
-  readonly 'tls.server.authClient': Setting<boolean> = booleanSetting({
-    doc: 'Accept only client certificates signed by a CA in tls.server.trustCertPath. Otherwise any certificate is accepted.',
-    defaultValue: false,
-  })
+  readonly 'tls.server.authClient': Setting<'' | 'true' | 'false'> = yesOrNo(
+    "Accept only client certificates signed by a CA in tls.server.trustCertPath. false: any certificate is accepted. Default: true if tls.server.need.client.auth is require. RocketMQ's default: false.",
+  )
   readonly 'tls.server.trustCertPath': Setting<string> = path(
     'CA certificates for verifying clients.',
   )
@@ -64,11 +63,11 @@ class TlsSchema {
   readonly 'tls.client.keyPath': Setting<string> = path('Private key of the client certificate.')
   readonly 'tls.client.keyPassword': Setting<string> = path('Password of the client key.')
   readonly 'tls.client.authServer': Setting<boolean> = booleanSetting({
-    doc: 'Accept only server certificates signed by a CA in tls.client.trustCertPath.',
-    defaultValue: false,
+    doc: "Verify the certificates of servers (docs/operate/tls.md#verification). false: any server is accepted. RocketMQ's default: false.",
+    defaultValue: true,
   })
   readonly 'tls.client.trustCertPath': Setting<string> = path(
-    'CA certificates for verifying servers.',
+    'CA certificates for verifying servers. Default: the CAs of Node.js, and the certificate must then name the host.',
   )
   readonly 'tls.peer.mode': Setting<TlsMode> = choiceSetting({
     doc: 'TLS between replicas. permissive: if both support it; enforcing: always. RingLedger only.',

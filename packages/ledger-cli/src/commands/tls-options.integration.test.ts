@@ -57,7 +57,8 @@ test('a server that demands certificates serves only clients with one', async (c
   ]
   const trusting = ['--tls-trust', server.certPath]
   assert.match((await append()).err, /the server may require TLS \(--tls\)/)
-  for (const wrong of [['--tls'], [...trusting, ...showing(stranger)]]) {
+  assert.match((await append('--tls')).err, /is not trusted.*--tls-trust/)
+  for (const wrong of [['--tls-insecure'], [...trusting, ...showing(stranger)]]) {
     assert.match(
       (await append(...wrong)).err,
       /the server may require a trusted client certificate/,

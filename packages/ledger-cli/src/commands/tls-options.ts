@@ -21,6 +21,7 @@ export interface ServerTlsOptions extends TlsFileOptions {
 
 export interface ClientTlsOptions extends TlsFileOptions {
   readonly tls?: boolean
+  readonly tlsInsecure?: boolean
 }
 
 /** Adds `--tls <mode>`, `--tls-cert`, `--tls-key` and `--tls-trust`. */
@@ -36,12 +37,15 @@ export function withServerTls(command: Command): Command {
     .option('--tls-trust <file>', 'admit only clients with a certificate from this CA')
 }
 
-/** Adds `--tls`, `--tls-trust`, `--tls-cert` and `--tls-key`. */
+/** Adds `--tls`, `--tls-insecure`, `--tls-trust`, `--tls-cert` and `--tls-key`. */
 export function withClientTls(command: Command): Command {
   const file = (flags: string, what: string, variable: string): Option =>
     new Option(flags, what).env(variable)
   return command
-    .option('--tls', 'use TLS to the servers, even without a CA certificate to verify them')
+    .option('--tls', 'use TLS to the servers; without --tls-trust, a public CA must certify them')
+    .addOption(
+      new Option('--tls-insecure', 'use TLS, and accept any certificate').conflicts('tlsTrust'),
+    )
     .addOption(
       file(
         '--tls-trust <file>',
@@ -86,13 +90,14 @@ export function serverTlsOf({ tls, ...options }: ServerTlsOptions): TlsServerSet
 
 /** Undefined for plaintext. Any certificate option implies TLS. */
 export function clientTlsOf(options: ClientTlsOptions): TlsClientSettings | undefined {
-  const { tls = false, tlsCert = '', tlsKey = '', tlsTrust = '' } = options
-  if (!tls && tlsCert + tlsKey + tlsTrust === '') return undefined
+  const { tls = false, tlsInsecure = false, tlsCert = '', tlsKey = '', tlsTrust = '' } = options
+  if (!tls && !tlsInsecure && tlsCert + tlsKey + tlsTrust === '') return undefined
   return {
     ...NO_TLS_FILES,
     certPath: tlsCert,
     keyPath: tlsKey,
     trustCertPath: tlsTrust,
-    verifiesServer: tlsTrust !== '',
+    verifiesServer: !tlsInsecure,
+    trustAdvice: "pass the certificate of the servers' CA as --tls-trust, or use --tls-insecure",
   }
 }

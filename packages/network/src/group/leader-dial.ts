@@ -5,7 +5,7 @@
 import { connect, type Socket } from 'node:net'
 import type { ConnectionOptions } from 'node:tls'
 import { resetWhenKilled } from '../reset-on-kill.ts'
-import { connectResuming } from '../tls/dialing.ts'
+import { connectResuming, untrustedReason } from '../tls/dialing.ts'
 import { ACCEPTED, type ClientAddress, encodePreamble } from './preamble.ts'
 import { encodeHello } from './relay-hello.ts'
 
@@ -26,6 +26,8 @@ export interface ForwardTarget {
 export interface ForwardedClient extends ClientAddress {
   /** For the hop to the leader, if the client's TLS ends here. */
   readonly tls?: (() => ConnectionOptions) | undefined
+  /** That hop has failed because of the leader's certificate. */
+  readonly onUntrusted?: (reason: string) => void
 }
 
 /** A new leader rejects connections for the few milliseconds until it serves. */
@@ -35,6 +37,15 @@ const MAX_RETRY_MS = 20
 /** Whether the target confirms that it leads. Apache's broker takes any connection. */
 export function confirmsLeading({ key, relayId }: ForwardTarget): boolean {
   return key !== undefined || relayId !== undefined
+}
+
+function withTls(leader: Socket, target: ForwardTarget, client: ForwardedClient): Socket {
+  if (client.tls === undefined) return leader
+  const secure = connectResuming(leader, client.tls(), target)
+  return secure.once('error', (error) => {
+    const reason = untrustedReason(secure, error)
+    if (reason !== undefined) client.onUntrusted?.(`no TLS with ${target.host}: ${reason}`)
+  })
 }
 
 /** Calls `onAccepted` once, unless the returned function is called before. */
@@ -54,7 +65,7 @@ export function dialLeader(
     const accept = (): void => {
       socket = undefined
       resetWhenKilled(leader)
-      onAccepted(client.tls === undefined ? leader : connectResuming(leader, client.tls(), target))
+      onAccepted(withTls(leader, target, client))
     }
     if (relayId !== undefined) leader.write(encodeHello({ purpose, relayId, client, groupId }))
     else if (key !== undefined) leader.write(encodePreamble(client, key, forwarderId))

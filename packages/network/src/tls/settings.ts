@@ -34,6 +34,8 @@ export interface TlsServerSettings extends TlsFiles {
 export interface TlsClientSettings extends TlsFiles {
   /** Whether the server's certificate must be issued by a CA in `trustCertPath`. */
   readonly verifiesServer: boolean
+  /** Ends the error for an untrusted server. Default: it names the settings of `tls.client`. */
+  readonly trustAdvice?: string
 }
 
 /**

@@ -91,12 +91,13 @@ export class RelayEntrance {
         raw.destroy()
       }
     }
+    const onUntrusted = (reason: string): void => this.#options.onRejected(client, reason)
     const arrive = (socket: Socket, first: Buffer): void => {
       leave()
       const isTls = socket === raw && first[0] === TLS_HANDSHAKE
       const protocol = isTls ? 'tls' : first[0] === HTTP2_FIRST_BYTE ? 'grpc' : 'remoting'
       if (socket === raw && !isTls && this.#options.tls?.encryptsEveryHop) {
-        client = { ...client, tls: this.#hopFor(undefined) }
+        client = { ...client, tls: this.#hopFor(undefined), onUntrusted }
       }
       this.#options.onArrival({ socket: socket.pause(), client, first, protocol })
     }
@@ -108,7 +109,7 @@ export class RelayEntrance {
           client = { address, port }
         },
         onSecure: (secure) => {
-          client = { ...client, tls: this.#hopFor(secure) }
+          client = { ...client, tls: this.#hopFor(secure), onUntrusted }
           const onFirst = guarded((first) => arrive(secure, first))
           secure.on('error', () => {}).once('data', onFirst)
         },

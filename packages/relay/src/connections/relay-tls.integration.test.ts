@@ -14,7 +14,7 @@ const LOCAL = { host: '127.0.0.1', port: 0 }
 const REQUEST = encodeCommand({ code: RequestCode.SEND_MESSAGE_V2, flag: 0, opaque: 1 })
 
 /** A relay that verifies the certificates that clients offer, and a broker that sends back its input. */
-async function relayed(context: TestContext) {
+async function relayed(context: TestContext, trust = {}, log = silentLog) {
   // The relay reads its files again after some time, and then forgets its session.
   context.mock.method(performance, 'now', () => 0)
   const files = new TestCa(context).sign('any')
@@ -32,10 +32,10 @@ async function relayed(context: TestContext) {
   const target = { ...LOCAL, port: await listenOn(broker, LOCAL), key: undefined }
   const address = { ...LOCAL, port: await probePort(LOCAL) }
   const relay = new RequestRelay({
-    ...{ ...address, vipPort: 0, log: silentLog, intercept: () => undefined },
+    ...{ ...address, vipPort: 0, log, intercept: () => undefined },
     tls: {
       server: serverSettings(files, { clientCertificate: 'optional', verifiesClients: true }),
-      client: { ...files, verifiesServer: true },
+      client: { ...files, verifiesServer: true, ...trust },
     },
   })
   context.after(() => [relay.close(), broker.close()])
@@ -49,8 +49,20 @@ async function relayed(context: TestContext) {
     const session = socket.getSession()
     return { session, isResumed: socket.isSessionReused(), hop: hops.shift() }
   }
-  return { visit, member: { cert, key } }
+  return { visit, address, member: { cert, key } }
 }
+
+test('a broker that is not trusted gets no request, and the log says what to do', async (context) => {
+  const line = Promise.withResolvers<string>()
+  const trust = { trustCertPath: new TestCa(context, 'Other CA').certPath }
+  const { address } = await relayed(context, trust, (_level, text) => {
+    if (/not trusted/.test(text)) line.resolve(text)
+  })
+  const socket = connect({ ...address, rejectUnauthorized: false })
+  context.after(() => socket.destroy())
+  socket.on('error', () => {}).write(REQUEST)
+  assert.match(await line.promise, /no TLS with 127.0.0.1: .*tls.client.trustCertPath/)
+})
 
 test('hops resume their sessions, and prove no more than their clients', async (context) => {
   const { visit, member } = await relayed(context)
