@@ -43,9 +43,12 @@ export class Ballast {
     const file = openOrCreate(this.#disk, this.#path)
     try {
       file.writeAt(bytes, 0, bytes.length, this.#sizeBytes)
+      // A power loss would give the space to the program that fills the disk.
+      file.sync()
     } finally {
       file.close()
     }
+    if (this.#sizeBytes === 0) this.#disk.syncDirectory(this.#directory)
     this.#sizeBytes += bytes.length
   }
 
@@ -76,7 +79,7 @@ export class Ballast {
     }
   }
 
-  /** The file grows without a sync, so a power loss may leave it sparse. */
+  /** A power loss before the sync of a portion may leave the file sparse. */
   #measure(): number {
     const stats = this.portionBytes > 0 ? this.#disk.stat(this.#path) : undefined
     return stats === undefined ? 0 : Math.min(stats.sizeBytes, stats.allocatedBytes)

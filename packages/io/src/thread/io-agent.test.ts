@@ -225,6 +225,18 @@ test('ballast goes to elections and starts, never to other entries, and is refil
   assert.equal(ballastBytes(), 64 * 1024)
 })
 
+test('the ballast survives a power loss', () => {
+  const config = { ...WITH_RESERVE, minimumFreeBytes: 512 * 1024, zeroAheadBytes: 0 }
+  for (let seed = 1; seed <= 8; seed++) {
+    const disk = new FakeDisk(seededRandom(seed))
+    const io = new StoreFake(config, disk)
+    io.settle()
+    disk.crash()
+    const stats = disk.stat(`${io.store.layout.directory}/ringledger-ballast`)
+    assert.deepEqual([stats?.sizeBytes, stats?.allocatedBytes], [64 * 1024, 64 * 1024])
+  }
+})
+
 test('a deletion does not wait behind a truncation that waits for space', () => {
   const disk = new FakeDisk(seededRandom(3))
   const io = new StoreFake(WITH_RESERVE, disk)
