@@ -17,8 +17,10 @@ import {
   type RemotingCommand,
   RequestCode,
   ResponseCode,
+  SystemTopic,
   signed,
 } from '@ringledger/protocol'
+import { isCountRow, KEPT_POSITION_GROUP } from '../../packages/store/src/state.ts'
 import { pullRequest } from '../harness/pull-request.ts'
 
 const TIMEOUT_MS = 60_000
@@ -97,6 +99,11 @@ export class ContentReader {
     const { body } = await this.#ask({ code: RequestCode.GET_ALL_CONSUMER_OFFSET })
     const { offsetTable } = parseJsonBody(body) as {
       offsetTable: Record<string, Record<string, number>>
+    }
+    // Apache's broker lists the rows of docs/reference/files.md that are no consumer's offsets.
+    delete offsetTable[`${SystemTopic.STATE}@${KEPT_POSITION_GROUP}`]
+    for (const offsets of Object.values(offsetTable)) {
+      for (const id of Object.keys(offsets)) if (isCountRow(Number(id))) delete offsets[id]
     }
     return offsetTable
   }

@@ -22,8 +22,9 @@ import {
   parseLenientJson,
   SystemTopic,
 } from '@ringledger/protocol'
-import { defaultTopicConfig } from '../../state/configs.ts'
+import { defaultConsumerGroupConfig, defaultTopicConfig } from '../../state/configs.ts'
 import { delayMark } from '../../state/delay-levels.ts'
+import { keptPositionRecord } from '../../state/kept-position.ts'
 import { ReplicatedState } from '../../state/replicated-state.ts'
 import { StateFiles } from '../../state/state-files.ts'
 import { KeyIndex } from '../index/key-index.ts'
@@ -346,4 +347,17 @@ test('a topic loses its history, and keeps its other attributes', () => {
   const { topicConfigTable } = world.table('topics.json')
   assert.deepEqual({ ...topicConfigTable.T.attributes }, { 'message.type': 'FIFO' })
   assert.equal(existsSync(join(world.root, 'config', 'ringledger-history.json')), false)
+})
+
+test('no position of the Raft log stays in the tables', () => {
+  const world = new World().open()
+  const creation = { position: 9_000, atMs: 5 }
+  world.record({ kind: 'group', config: { ...defaultConsumerGroupConfig('G'), creation } })
+  world.record({ kind: 'offsets', entries: [['T', 'G', 0, 3]] })
+  world.record(keptPositionRecord(9_500, 8_000))
+  world.builder.finish(0)
+  world.builder.close()
+  assert.deepEqual(Object.keys(world.table('consumerOffset.json').offsetTable), ['T@G'])
+  const { G } = world.table('subscriptionGroup.json').subscriptionGroupTable
+  assert.deepEqual({ ...G.creation }, { position: 0, atMs: 5 })
 })

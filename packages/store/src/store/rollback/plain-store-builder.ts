@@ -26,6 +26,7 @@ import {
   queueOffsetOfMark,
 } from '../../state/delay-levels.ts'
 import { DelayProgress } from '../../state/delay-progress.ts'
+import { KEPT_POSITION_GROUP } from '../../state/kept-position.ts'
 import { decodeStateRecord } from '../../state/records.ts'
 import { ReplicatedState } from '../../state/replicated-state.ts'
 import { StateFiles } from '../../state/state-files.ts'
@@ -219,6 +220,7 @@ export class PlainStoreBuilder {
     copyBatchQueues(batches, target)
     this.save()
     this.#dropHistories()
+    this.#dropPositions()
     this.#removeOurs()
     syncFiles(join(this.#options.rootDirectory, 'config'))
     syncFiles(target)
@@ -331,6 +333,24 @@ export class PlainStoreBuilder {
     const kept = topics.filter(({ attributes }) => HISTORY_RETENTION in attributes)
     for (const config of kept) this.#state.change({ kind: 'topic', config: withoutHistory(config) })
     if (kept.length > 0) this.#stateFiles.save(this.#state)
+  }
+
+  /**
+   * The messages have moved to lower positions. After another migration, retention would delete
+   * unconsumed ones, and a consumer group would start after some that followed its creation.
+   */
+  #dropPositions(): void {
+    const state = this.#state
+    const created = [...state.groups.values()].filter(({ creation }) => creation !== undefined)
+    if (created.length === 0 && !state.hasOffsets(SystemTopic.STATE, KEPT_POSITION_GROUP)) return
+    state.change({ kind: 'deleteGroup', group: KEPT_POSITION_GROUP, cleanOffset: true })
+    for (const config of created) {
+      const creation = { atMs: 0, ...config.creation, position: this.#options.logFirstOffset }
+      // Only the record that creates a consumer group sets its creation.
+      state.change({ kind: 'deleteGroup', group: config.groupName, cleanOffset: false })
+      state.change({ kind: 'group', config: { ...config, creation } })
+    }
+    this.#stateFiles.save(state)
   }
 
   #removeOurs(): void {
