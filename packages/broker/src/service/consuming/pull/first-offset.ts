@@ -24,4 +24,6 @@ export function storeFirstOffset(
   if (registered.consumeType !== 'CONSUME_PASSIVELY' && !isLitePull) return
   if (registered.messageModel === BROADCASTING) return
   offsets.update(topic, group, queueId, queueOffset, clock.monotonicMs())
+  // The next leader knows the consumer's filter only once there is an offset.
+  offsets.flushSoon(clock.monotonicMs())
 }

@@ -1,5 +1,5 @@
 /** What the consumer behind a pull subscribes to, and whether it must leave messages to others. */
-import { isRetryTopic, isToolRead } from '@ringledger/protocol'
+import { isRetryTopic, isToolRead, PullSysFlag } from '@ringledger/protocol'
 import type { PullRequest } from '../../../shared/pull-header.ts'
 import type { Needs } from '../context.ts'
 import { BROADCASTING } from '../groups/members/consumer-groups.ts'
@@ -38,11 +38,15 @@ export function pullContestOf(
   return contest && sharesOffsets(checked, context) ? contest : undefined
 }
 
-function sharesOffsets({ connectionId, pull }: Pull, { consumers }: Needs<'consumers'>): boolean {
+function sharesOffsets(
+  { connectionId, pull }: Pull,
+  { consumers, offsets }: Needs<'consumers' | 'offsets'>,
+): boolean {
   if (isToolRead(pull.group, pull.sysFlag)) return false
   const registered = consumers.registered(pull.group)
   const declaration = registered?.members.get(connectionId)?.declaration
   if (declaration === undefined) {
+    if (mayChooseItself(pull) && offsets.filterMarks.isUnfiltered(pull)) return false
     const report = consumers.registration.reportOf(connectionId, pull.group)
     return (report ?? registered ?? consumers.inherited(pull.group))?.messageModel !== BROADCASTING
   }
@@ -50,4 +54,9 @@ function sharesOffsets({ connectionId, pull }: Pull, { consumers }: Needs<'consu
   const declared = declaration.subscriptions.get(pull.topic)
   const choosesItself = !isRetryTopic(pull.topic) && declared !== undefined && takesAll(declared)
   return !declaration.isBroadcasting && !choosesItself
+}
+
+/** `DefaultMQPullConsumer` may pull before its heartbeat has come, and would wait for itself. */
+function mayChooseItself({ sysFlag }: PullRequest): boolean {
+  return (sysFlag & (PullSysFlag.SUBSCRIPTION | PullSysFlag.LITE_PULL)) === PullSysFlag.SUBSCRIPTION
 }

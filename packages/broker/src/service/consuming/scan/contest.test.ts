@@ -237,6 +237,30 @@ test('a new leader passes nothing that a consumer without a filter may still wan
   assert.deepEqual(texts(pop(broker, as('old', '*'))), ['a1', 'b0'])
 })
 
+test('that includes lite pull consumers, but a pull consumer does not wait for itself', (t) => {
+  const broker = leader(t, 'b0 a1')
+  beat(broker, 2, '*', { consumeType: 'CONSUME_ACTIVELY' })
+  commit(broker, 0)
+  broker.disconnect(2)
+  failOver(broker)
+  assert.equal(pull(broker, 1, 0, { sysFlag: '4', subscription: 'a' }), 'a1 2')
+  const lite = { sysFlag: '20', subscription: 'a' }
+  assert.equal(pull(broker, 1, 0, lite), '0')
+  beat(broker, 3, 'a', { consumeType: 'CONSUME_ACTIVELY' })
+  assert.equal(pull(broker, 3, 0, lite), '0')
+})
+
+test('a filter reaches the next leader without a pause after its first pull', (t) => {
+  const broker = leader(t, 'b0 a1')
+  beat(broker, 3, 'b')
+  assert.equal(pull(broker, 3, 0), 'b0 2')
+  broker.advance(10)
+  broker.disconnect(3)
+  failOver(broker)
+  beat(broker, 2, 'a')
+  assert.equal(pull(broker, 2, 0), '0')
+})
+
 test('nor does it for a consumer whose filter is new, and neither does a follower', (t) => {
   const broker = leader(t, 'b0 a1')
   beat(broker, 3, 'b')

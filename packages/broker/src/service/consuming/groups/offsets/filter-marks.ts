@@ -16,7 +16,6 @@ import { filterKey, type Subscription, takesAll } from '../members/subscription.
 /** They are stored, so none may change. Without a row, the mark is `NONE`. */
 const Mark = { NONE: 0, SEVERAL: 1, FIRST_HASH: 2 } as const
 const MARKS_PER_DUTY = 500
-const RETRY_MS = 1_000
 
 interface Environment extends Needs<'clock' | 'role'> {
   readonly consumers: Consumers
@@ -38,8 +37,7 @@ export class FilterMarks implements BrokerService {
   #replaced: Map<string, Pair & { readonly mark: number }> | undefined
   #newUntilMs = 0
   /** A row without offsets would make a consumer group a reader of the topic. */
-  readonly #withoutOffsets = new Set<TopicFilters>()
-  #retryAtMs = 0
+  #withoutOffsets = new WeakSet<TopicFilters>()
 
   constructor(context: Environment, offsets: StoredOffsets) {
     this.#context = context
@@ -53,6 +51,11 @@ export class FilterMarks implements BrokerService {
     return mark !== Mark.NONE && mark !== markOf(own)
   }
 
+  /** As far as the mark tells, no consumer has declared a filter for the topic. */
+  isUnfiltered(pair: Pair): boolean {
+    return this.#inherited(pair) === Mark.FIRST_HASH
+  }
+
   start(): void {
     this.#replaced = new Map()
     this.#newUntilMs = this.#context.clock.monotonicMs() + POLLING_MS
@@ -61,11 +64,16 @@ export class FilterMarks implements BrokerService {
 
   stop(): void {
     this.#replaced = undefined
-    this.#withoutOffsets.clear()
+    this.#withoutOffsets = new WeakSet()
   }
 
   onRecord(record: StateRecord): void {
-    const isDeleted = this.#context.role.serving ? offsetsDeletedBy(record) : undefined
+    if (!this.#context.role.serving) return
+    if (record.kind === 'resetOffset') this.#onOffset(record.topic, record.group)
+    if (record.kind === 'offsets') {
+      for (const [topic, group] of record.entries) this.#onOffset(topic, group)
+    }
+    const isDeleted = offsetsDeletedBy(record)
     if (isDeleted === undefined) return
     for (const [key, pair] of this.#replaced ?? []) if (isDeleted(pair)) this.#replaced?.delete(key)
     this.#revisit(isDeleted)
@@ -84,17 +92,18 @@ export class FilterMarks implements BrokerService {
       this.#replaced = undefined
       this.#revisit(() => true)
     }
-    if (this.#withoutOffsets.size > 0 && nowMs >= this.#retryAtMs) {
-      for (const of of this.#withoutOffsets) changed.add(of)
-      this.#withoutOffsets.clear()
-      this.#retryAtMs = nowMs + RETRY_MS
-    }
     if (changed.size === 0) return false
     for (const of of changed.values().take(MARKS_PER_DUTY)) {
       changed.delete(of)
       if (role.serving) this.#write(of, nowMs)
     }
     return true
+  }
+
+  #onOffset(topic: string, group: string): void {
+    const { filters } = this.#context.consumers
+    const of = filters.of(group, topic)
+    if (of !== undefined && this.#withoutOffsets.delete(of)) filters.changed.add(of)
   }
 
   #revisit(isMeant: (pair: Pair) => boolean): void {
@@ -106,10 +115,8 @@ export class FilterMarks implements BrokerService {
     const { topic, group, filters } = of
     const [first] = filters.values()
     if (first === undefined) return
-    let mark = filters.size > 1 ? Mark.SEVERAL : markOf(first.subscription)
-    if (filters.size === 1 && takesAll(first.subscription) && this.#pullsActively(group))
-      mark = Mark.NONE
-    if (this.mayMissFilters(group, first.subscription)) mark = Mark.SEVERAL
+    const isOnly = filters.size === 1 && !this.mayMissFilters(group, first.subscription)
+    const mark = isOnly ? markOf(first.subscription) : Mark.SEVERAL
     const stored = this.#stored(of)
     if (mark === stored) return
     if (!this.#offsets.hasAny(topic, group)) {
@@ -118,13 +125,6 @@ export class FilterMarks implements BrokerService {
     }
     this.#replaced?.getOrInsert(`${topic} ${group}`, { topic, group, mark: stored })
     this.#offsets.updateCounts(topic, group, [['filterMark', 0, mark]], nowMs)
-  }
-
-  /** Such a consumer may declare all tags and name one in each pull, and would wait for itself. */
-  #pullsActively(group: string): boolean {
-    const { consumers } = this.#context
-    const isActive = consumers.registered(group)?.consumeType === 'CONSUME_ACTIVELY'
-    return isActive && consumers.of(group).declarations.some(({ dividesQueues }) => dividesQueues)
   }
 
   #inherited(pair: Pair): number {
