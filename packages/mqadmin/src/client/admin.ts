@@ -245,6 +245,7 @@ export class Admin {
       `the ${role} at ${address} rejected request ${request.code}: ${reason} (${name})`,
       reason,
       isUnsigned ? SIGN : undefined,
+      response.ext,
     )
   }
 

@@ -61,11 +61,14 @@ export class RejectedError extends AdminError {
   readonly code: number
   /** The server's remark, without context. */
   readonly reason: string
+  /** The fields of the response. */
+  readonly ext: Readonly<Record<string, string | undefined>>
 
-  constructor(code: number, message: string, reason: string, hint?: string) {
+  constructor(code: number, message: string, reason: string, hint?: string, ext = {}) {
     super(message, hint)
     this.code = code
     this.reason = reason
+    this.ext = ext
   }
 
   /** Authentication or authorization failed. */

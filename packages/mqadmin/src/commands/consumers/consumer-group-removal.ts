@@ -37,14 +37,17 @@ interface DeleteOptions extends LossOptions {
   readonly force?: boolean
 }
 
+/** The request of a consumer that has just stopped may arrive this late. */
+const LAST_REQUEST_MS = 2_000
+
 /** A leader needs up to 60 s to be sure that consumers without heartbeats have stopped. */
 function forStoppedConsumers(): Patience {
   const startMs = performance.now()
-  const mayPass = ({ message }: AdminError): boolean => {
+  const mayPass = (error: AdminError): boolean => {
+    if (!(error instanceof RejectedError) || error.ext.mayEnd !== 'true') return false
     // A consumer that has made a request since the command began still runs.
-    const silentS = Number(/last request of one was (\d+) s ago/.exec(message)?.[1] ?? Number.NaN)
-    if (1_000 * (silentS + 2) < performance.now() - startMs) return false
-    return message.includes('cannot be deleted') && /try again/i.test(message)
+    const silentMs = Number(error.ext.silentMs ?? Number.POSITIVE_INFINITY)
+    return silentMs + LAST_REQUEST_MS >= performance.now() - startMs
   }
   return { limitMs: 65_000, pauseMs: SAMPLE_INTERVAL_MS, mayPass }
 }

@@ -13,7 +13,8 @@ import type { ChangeFailure } from './state-changes.ts'
 export function failureResponse(context: Needs<'guard'>, error: unknown): Response {
   if (error instanceof RequestError) {
     const isMisdirected = error.reason === 'NOT_LEADER' || error.reason === 'NOT_SERVING'
-    return { code: error.code, remark: error.message, ...(isMisdirected && { isMisdirected }) }
+    const { code, message: remark, ext } = error
+    return { code, remark, ...(ext && { ext }), ...(isMisdirected && { isMisdirected }) }
   }
   if (error instanceof LedgerError && error.code === 'BAD_REQUEST') {
     return { code: ResponseCode.SYSTEM_ERROR, remark: error.message }

@@ -75,11 +75,18 @@ export class RequestError extends Error {
   readonly code: number
   /** Of a failed write: why it failed. */
   readonly reason: ErrorCode | undefined
+  /** For clients that act on the rejection, so that they need not parse its remark. */
+  ext: Response['ext']
 
   constructor(code: number, remark: string, reason?: ErrorCode) {
     super(remark)
     this.code = code
     this.reason = reason
+  }
+
+  withFields(ext: Response['ext']): this {
+    this.ext = ext
+    return this
   }
 }
 

@@ -36,26 +36,36 @@ export function requireNoConsumers(group: string, context: DeletionContext): voi
     : 'fail'
   throw invalid(
     `consumer group ${group} cannot be deleted while its consumers run, because they would ${harm}: ` +
-      `${use}. To delete it anyway, add --force to RingLedger's mqadmin deleteSubGroup`,
-  )
+      `${use.text}. To delete it anyway, add --force to RingLedger's mqadmin deleteSubGroup`,
+  ).withFields(use.fields)
 }
 
-/** Why a consumer runs or may run, and what to do. */
-function useOf(group: string, context: DeletionContext): string | undefined {
+interface Use {
+  /** Why a consumer runs or may run, and what to do. */
+  readonly text: string
+  /** `mayEnd`: the consumers may have stopped already. `silentMs`: since their last request. */
+  readonly fields: { readonly mayEnd: string; readonly silentMs?: string }
+}
+
+function useOf(group: string, context: DeletionContext): Use | undefined {
+  const fields = { mayEnd: 'true' }
   const consumers = context.consumers.of(group)
   const presence = consumers.presence(FOR_OFFSET_DELETION)
   if (presence.state === 'running' && presence.seenBy === 'heartbeat') {
-    return `some are connected. Stop all of them; "mqadmin consumerConnection -g ${shellWord(group)}" lists them`
+    const text = `some are connected. Stop all of them; "mqadmin consumerConnection -g ${shellWord(group)}" lists them`
+    return { text, fields: { mayEnd: 'false' } }
   }
   const silentMs = context.clock.monotonicMs() - consumers.lastRequestMs
   if (silentMs < SILENT_MS) {
-    return `the last request of one was ${Math.floor(silentMs / 1_000)} s ago. ${STOP_AND_WAIT}`
+    const text = `the last request of one was ${Math.floor(silentMs / 1_000)} s ago. ${STOP_AND_WAIT}`
+    return { text, fields: { ...fields, silentMs: String(Math.floor(silentMs)) } }
   }
   // A consumer whose cache is full does not pop, but the log shows what it holds.
   if (context.openWork().pop.checkpoints?.isPushing(group)) {
-    return `one still holds messages. ${STOP_AND_WAIT}`
+    return { text: `one still holds messages. ${STOP_AND_WAIT}`, fields }
   }
-  if (presence.state === 'unknown') return presence.reason
+  if (presence.state === 'unknown') return { text: presence.reason, fields }
   // This replica has reset their connections itself.
-  return consumers.clientIds.length > 0 ? `some are reconnecting. ${STOP_AND_WAIT}` : undefined
+  if (consumers.clientIds.length === 0) return undefined
+  return { text: `some are reconnecting. ${STOP_AND_WAIT}`, fields }
 }

@@ -61,14 +61,9 @@ export interface CheckedPull extends Pick<BrokerRequest, 'caller'> {
 /** Why a pull is forbidden, for the ext field `forbiddenType`. */
 const Forbidden = { BROKER: 1, GROUP: 2, TOPIC: 3, BROADCASTING: 4 } as const
 
-/** A rejection that carries `forbiddenType`. */
-export class PullForbidden extends RequestError {
-  readonly forbiddenType: number
-
-  constructor(forbiddenType: number, remark: string) {
-    super(ResponseCode.NO_PERMISSION, remark)
-    this.forbiddenType = forbiddenType
-  }
+function forbidden(type: number, remark: string): RequestError {
+  const error = new RequestError(ResponseCode.NO_PERMISSION, remark)
+  return error.withFields({ forbiddenType: String(type) })
 }
 
 export function checkPull(
@@ -87,13 +82,13 @@ export function checkPull(
   const { connectionId } = ticket
   const { settings } = context
   if (!isReadable(settings.brokerPermission)) {
-    throw new PullForbidden(
+    throw forbidden(
       Forbidden.BROKER,
       `the broker[${settings.brokerIP1}] pulling message is forbidden`,
     )
   }
   if (ticket.code === RequestCode.LITE_PULL_MESSAGE && !settings.litePullMessageEnable) {
-    throw new PullForbidden(
+    throw forbidden(
       Forbidden.BROKER,
       `the broker[${settings.brokerIP1}] for lite pull consumer is forbidden`,
     )
@@ -150,7 +145,7 @@ function checkGroup(pull: PullRequest, context: Needs<'subscriptionGroups'>): Co
     )
   }
   if (!group.consumeEnable) {
-    throw new PullForbidden(Forbidden.GROUP, `subscription group no permission, ${pull.group}`)
+    throw forbidden(Forbidden.GROUP, `subscription group no permission, ${pull.group}`)
   }
   return group
 }
@@ -158,7 +153,7 @@ function checkGroup(pull: PullRequest, context: Needs<'subscriptionGroups'>): Co
 /** Clustering consumers would divide the messages among them, without any sign of it. */
 function requireBroadcasting(group: string, id: number, { consumers }: Needs<'consumers'>): void {
   if (consumers.registered(group)?.members.get(id)?.declaration?.isBroadcasting !== false) return
-  throw new PullForbidden(
+  throw forbidden(
     Forbidden.GROUP,
     `the consumer group ${group} has ${MESSAGE_MODEL}=broadcasting: set this consumer's message model to BROADCASTING`,
   )
@@ -172,10 +167,7 @@ function checkQueue(
   const topic = topicToRead(context, pull.topic)
   if (topic === undefined) throw topicMissing(pull.topic)
   if (!isReadable(topic.perm)) {
-    throw new PullForbidden(
-      Forbidden.TOPIC,
-      `the topic[${pull.topic}] pulling message is forbidden`,
-    )
+    throw forbidden(Forbidden.TOPIC, `the topic[${pull.topic}] pulling message is forbidden`)
   }
   if (pull.queueId < 0 || pull.queueId >= topic.readQueueNums) {
     const consumer = context.connections.addressOf(connectionId)
@@ -234,7 +226,7 @@ function registeredSubscription(
     )
   }
   if (group.messageModel === BROADCASTING && !config.consumeBroadcastEnable) {
-    throw new PullForbidden(
+    throw forbidden(
       Forbidden.BROADCASTING,
       `the consumer group[${pull.group}] can not consume by broadcast way`,
     )
