@@ -236,15 +236,23 @@ export class ReplicatedState {
   apply(record: StateRecord, position: number, endPosition: number): boolean {
     if (position < this.#appliedPosition) return false
     this.#noteGrowth(record, position)
+    this.noteDeletion(record, position)
     this.#change(record, position)
     if (record.kind === 'topic' || record.kind === 'deleteTopic' || isHistoryRecord(record)) {
       this.history.apply(record, position, endPosition)
     }
-    if (record.kind === 'deleteTopic' && !record.wasUnused)
-      this.deletions.note(record.topic, position)
     if (record.kind === 'barrier') this.noteLoss(record, position)
     this.#appliedPosition = endPosition
     return true
+  }
+
+  /** Call it before the record changes the tables. */
+  noteDeletion(record: StateRecord, position: number): void {
+    if (record.kind === 'deleteTopic' && !record.wasUnused) {
+      this.deletions.note(record.topic, position)
+    } else if (record.kind === 'topic' && !this.#topics.has(record.config.topicName)) {
+      this.deletions.noteCreation(record.config.topicName, position)
+    }
   }
 
   /** Sets the restore point, if `loss` is a new one. Plain mode has no barrier that would. */

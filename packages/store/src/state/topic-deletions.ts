@@ -1,25 +1,49 @@
 /**
- * Where in the log each topic was last deleted. Its messages stay in the key index and in the
- * system topics of delayed messages, and must not count for a new topic of that name. Invariant:
- * a deletion is remembered for as long as the log has anything from before it, in whichever order
- * and however often it is noted.
+ * Where in the log each topic was last deleted, and created again. Its messages stay in the key
+ * index, in retry topics and among the delayed ones, and must not count for the new topic.
+ * Invariant: a deletion is remembered for as long as the log has anything from before it, in
+ * whichever order and however often it is noted.
  */
 import { LIGHT_TOPIC_PREFIX } from '@ringledger/protocol'
 
 export type DeletionRow = [topic: string, position: number]
 
+/** The row of a creation has this before the topic's name. No name begins with it. */
+const CREATED = '+'
+
 export class TopicDeletions {
   readonly #positions = new Map<string, number>()
+  #lastPosition = 0
 
   /** Whether a message at this physical offset belongs to a topic that was deleted since. */
   covers(topic: string, physicalOffset: number): boolean {
     return physicalOffset < (this.#positions.get(topic) ?? 0)
   }
 
+  /** The same for a retry, which may be written between the deletion and the next creation. */
+  coversRetry(topic: string, physicalOffset: number): boolean {
+    return this.covers(topic, physicalOffset) || this.covers(CREATED + topic, physicalOffset)
+  }
+
+  /** Nothing from this position on is covered. */
+  get lastPosition(): number {
+    return this.#lastPosition
+  }
+
+  topicDeletedAt(position: number): string | undefined {
+    const [name] = this.#positions.entries().find((row) => row[1] === position) ?? []
+    return name?.startsWith(CREATED) ? undefined : name
+  }
+
+  noteCreation(topic: string, position: number): void {
+    if (this.#positions.has(topic)) this.note(CREATED + topic, position)
+  }
+
   note(topic: string, position: number): void {
     // Light queues expire in large numbers, and their messages belong to other topics.
     if (topic.startsWith(LIGHT_TOPIC_PREFIX) || this.covers(topic, position)) return
     this.#positions.set(topic, position)
+    this.#lastPosition = Math.max(this.#lastPosition, position)
   }
 
   /** The log now begins at `position`. */
@@ -36,5 +60,6 @@ export class TopicDeletions {
 
   clear(): void {
     this.#positions.clear()
+    this.#lastPosition = 0
   }
 }

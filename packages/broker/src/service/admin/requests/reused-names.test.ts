@@ -1,7 +1,7 @@
 /** A topic or consumer group that is deleted and created again has nothing of the former one. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { RequestCode, ResponseCode } from '@ringledger/protocol'
+import { decodeMessage, msgTotalSize, RequestCode, ResponseCode } from '@ringledger/protocol'
 import { defaultTopicConfig } from '@ringledger/store/state'
 import { TestBroker } from '../../broker-agent-fake.ts'
 import { requestModeOf } from '../../consuming/groups/members/request-mode.ts'
@@ -230,6 +230,39 @@ test('a delayed retry of a deleted topic is delivered, unless a new topic has th
   const bodies = stored(broker, '%RETRY%G', 0).map(({ body }) => body.toString())
   assert.deepEqual(bodies, ['soon', 'new'])
 })
+
+for (const change of [function nothing() {}, failover, restart]) {
+  test(`a new topic gets no pull retry of a deleted one, and ${change.name} follows`, (t) => {
+    const broker = leader(t)
+    broker.agent.context.topics.create(defaultTopicConfig('%RETRY%G', 1), () => {})
+    broker.run()
+    const retry = (text, topic = 'T') => send(broker, text, { RETRY_TOPIC: topic }, '%RETRY%G', 0)
+    const [{ physicalOffset }] = stored(broker, 'T', 0)
+    retry('before')
+    succeeds(broker, DELETIONS.topic)
+    retry('between')
+    retry('other', 'U')
+    assert.deepEqual(pulledRetries(broker), ['before', 'between', 'other'])
+    createAndSend(broker)
+    change(broker)
+    const ext = { group: 'G', offset: `${physicalOffset}`, delayLevel: '1' }
+    succeeds(broker, { code: RequestCode.CONSUMER_SEND_MSG_BACK, ext })
+    broker.advance(2_000)
+    retry('new')
+    assert.deepEqual(pulledRetries(broker), ['other', 'new'])
+  })
+}
+
+function pulledRetries(broker) {
+  const ext = { ...QUEUE, topic: '%RETRY%G', queueOffset: '0', maxMsgNums: '32', sysFlag: '4' }
+  const rest = { subscription: '*', commitOffset: '0', suspendTimeoutMillis: '0', subVersion: '0' }
+  const { body } = broker.request({ code: RequestCode.PULL_MESSAGE, ext: { ...ext, ...rest } })
+  const bodies = []
+  for (let at = 0; at < body.length; at += msgTotalSize(body, at)) {
+    bodies.push(`${decodeMessage(body, at).body}`)
+  }
+  return bodies
+}
 
 test("a deleted topic's keys are not found, and make no message of a new one a duplicate", (t) => {
   const broker = leader(t)

@@ -20,16 +20,25 @@ export interface RealQueue {
  */
 export function isDiscarded(
   { properties, physicalOffset }: Pick<MessageView, 'physicalOffset' | 'properties'>,
-  { store }: Needs<'store'>,
+  context: Needs<'store'>,
 ): boolean {
-  const { deletions, topics } = store.state
+  const { deletions, topics } = context.store.state
   const topic = properties.get(PropertyName.REAL_TOPIC) ?? ''
   if (deletions.covers(topic, physicalOffset)) return true
   const config = isRetryTopic(topic) ? topics.get(topic) : undefined
   if (config === undefined) return false
   const failedIn = properties.get(PropertyName.RETRY_TOPIC) ?? ''
-  if (topics.has(failedIn) && deletions.covers(failedIn, physicalOffset)) return true
+  if (isOfEarlierTopic(failedIn, physicalOffset, context)) return true
   return physicalOffset < waitingRemovedBelow(config.attributes)
+}
+
+/** For a failed message or its retry, which a consumer would take for one of the new topic. */
+export function isOfEarlierTopic(
+  failedIn: string,
+  physicalOffset: number,
+  { store: { state } }: Needs<'store'>,
+): boolean {
+  return state.topics.has(failedIn) && state.deletions.coversRetry(failedIn, physicalOffset)
 }
 
 /** A copy that is written now would follow the deletion, and so belong to a new topic. */

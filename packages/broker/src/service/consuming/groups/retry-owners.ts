@@ -129,23 +129,32 @@ export function messageAt(
   })
 }
 
-/** For a retry from the history. */
-export function isForeign(context: Context, bytes: Buffer, reader: string): boolean {
-  return orWhenCorrupt(false, () => !isOwnRetry(context, decodeMessage(bytes, 0), reader))
-}
-
-/** False for a message that is unreadable or misplaced, so that its reader has it repaired. */
-export function isForeignAt(
+/** Undefined for a message that is unreadable or misplaced. Runs as an attempt. */
+export function retryAt(
   context: Context,
   { topic }: QueueView,
   queueOffset: number,
   physicalOffset: number,
+): StoredMessage | undefined {
+  const retry = messageAt(context, physicalOffset)
+  return retry?.topic === topic && retry.queueOffset === queueOffset ? retry : undefined
+}
+
+/** Only where `mayBeShared`. A corrupt original may be the one that makes it the reader's own. */
+export function isForeign(context: Context, retry: Retry, reader: string): boolean {
+  return orWhenCorrupt(false, () => !isOwnRetry(context, retry, reader))
+}
+
+/** False for a message that is unreadable or misplaced, so that its reader has it repaired. */
+function isForeignAt(
+  context: Context,
+  queue: QueueView,
+  queueOffset: number,
+  physicalOffset: number,
   reader: string,
 ): boolean {
-  const retry = messageAt(context, physicalOffset)
-  if (retry?.topic !== topic || retry.queueOffset !== queueOffset) return false
-  // A corrupt original may be the one that makes it the reader's own.
-  return orWhenCorrupt(false, () => !isOwnRetry(context, retry, reader))
+  const retry = retryAt(context, queue, queueOffset, physicalOffset)
+  return retry !== undefined && isForeign(context, retry, reader)
 }
 
 /** By queue and consumer group: offsets that hold only foreign retries. `to` is excluded. */

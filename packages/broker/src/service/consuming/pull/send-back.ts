@@ -23,6 +23,7 @@ import { RequestError, type Response, SUCCESS, type Ticket } from '../../common/
 import { hasId } from '../../common/messages/message-id.ts'
 import { appendFailure, encodeCopy, routeDelayed } from '../../common/messages/put-message.ts'
 import { readKeptMessage } from '../../common/messages/read-message.ts'
+import { isOfEarlierTopic } from '../../common/messages/real-queue.ts'
 import { withTopic } from '../../common/messages/with-topic.ts'
 import { retryCopy } from '../../common/retries/retry-copy.ts'
 import {
@@ -140,6 +141,7 @@ function sendBackRead(
   const dead = wantedLevel < 0 || retries >= limit
   const level = wantedLevel > 0 ? wantedLevel : addToCount(retries, FIRST_RETRY_LEVEL)
   const failedTopic = originalTopic(original, group)
+  if (!dead && isOfEarlierTopic(failedTopic, offset, context)) return SUCCESS
   const queueCount = dead ? 1 : config.retryQueueNums
   const source = poppedTopicOf(failedTopic, group)
   const target = dead

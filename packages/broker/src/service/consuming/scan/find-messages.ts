@@ -14,8 +14,8 @@ import { ownedSelector } from '../filters/lane-selector.ts'
 import { withoutConsumedLetters } from '../filters/moved-letters.ts'
 import type { Selector } from '../filters/selector.ts'
 import type { Subscription } from '../groups/members/subscription.ts'
-import { isForeign, isForeignAt, mayBeShared } from '../groups/retry-owners.ts'
 import { noteAdmitted } from './after-fetch.ts'
+import { dropForeignRetries } from './foreign-retries.ts'
 import { scanHistory } from './history-scan.ts'
 import { type ReadQueue, runFiltered } from './pull-filter.ts'
 import type { PullLimits, PullScan } from './pull-scan.ts'
@@ -89,9 +89,7 @@ export function findMessages(
     coldBytes = runFiltered(scan, queue, wanted, limits, context)
     if (holdsBack(scan, limits)) return HELD_BACK
   }
-  if (queue && mayBeShared(context, pull.topic, pull.group)) {
-    dropForeignRetries(scan, queue, pull.group, context)
-  }
+  if (queue) dropForeignRetries(scan, queue, pull.group, context)
   if (coldBytes > 0) coldReads.add(pull.group, coldBytes)
   const next = scan.nextBeginOffset
   if (queue === undefined || scan.code === ResponseCode.PULL_OFFSET_MOVED) return 0
@@ -181,32 +179,9 @@ function findInHistory(
   const coldBytes = scanHistory(scan, queue, { run, offset }, subscription.selector, limits)
   if (holdsBack(scan, limits)) return HELD_BACK
   coldReads.add(group, coldBytes)
-  if (mayBeShared(context, queue.topic, group)) dropForeignRetries(scan, queue, group, context)
+  dropForeignRetries(scan, queue, group, context)
   // Not for a reader that only looks at a few messages.
   const isWellInto = 8 * (scan.nextBeginOffset - run.fromOffset) >= run.endOffset - run.fromOffset
   if (isWellInto) history.prefetch(queue, run.endOffset, run)
   return 0
-}
-
-/** The consumer group passes them like messages that its filter rejects. */
-function dropForeignRetries(
-  scan: PullScan,
-  queue: QueueView,
-  group: string,
-  context: Needs<'store'>,
-): void {
-  const { count, queueOffsets, physicalOffsets } = scan
-  if (count === 0) return
-  scan.count = scan.unitCount = scan.totalBytes = 0
-  for (let at = 0; at < count; at++) {
-    const offset = queueOffsets[at] as number
-    const fetched = scan.history?.messageAt(offset)
-    const isOfOther = fetched
-      ? isForeign(context, fetched, group)
-      : isForeignAt(context, queue, offset, physicalOffsets[at] as number, group)
-    if (!isOfOther) scan.keep(scan, at)
-  }
-  context.store.reads.abortIfMissed()
-  if (scan.count > 0) return
-  scan.end(ResponseCode.PULL_RETRY_IMMEDIATELY, 'NO_MATCHED_MESSAGE', scan.nextBeginOffset)
 }

@@ -220,7 +220,7 @@ export class EntryRepair implements BrokerService {
       yield* recordGaps(this.#context, loss)
     }
     // No snapshot deletes the queues of a topic.
-    const [deletedTopic] = store.state.deletions.rows().find((row) => row[1] === position) ?? []
+    const deletedTopic = store.state.deletions.topicDeletedAt(position)
     const rejection = yield* this.#replace(position, { kind: 'tombstone', deletedTopic })
     if (rejection !== '')
       throw new RequestError(ResponseCode.SYSTEM_ERROR, `the entry was not given up: ${rejection}`)
