@@ -25,8 +25,8 @@ test('on a volume of another user, the directories of the store are restricted',
     if (!path.endsWith('config')) throw Object.assign(new Error(code), { code })
     chmodSync(path, mode)
   }
-  assert.throws(() => makePrivate(volume, failing('EROFS')), /EROFS/)
-  makePrivate(volume, failing('EPERM'))
+  assert.throws(() => makePrivate(volume, failing('EIO')), /EIO/)
+  for (const code of ['EPERM', 'EROFS']) makePrivate(volume, failing(code))
   assert.deepEqual(modes(), [0o775, 0o775, 0o700])
   makePrivate(volume)
   assert.deepEqual(modes(), [0o700, 0o775, 0o700])

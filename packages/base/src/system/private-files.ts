@@ -11,8 +11,8 @@ export const PRIVATE_DIRECTORY = 0o700
 
 const GROUP_AND_OTHERS = 0o077
 const STICKY = 0o1000
-/** It belongs to another user, or its file system has no modes. */
-const UNCHANGEABLE_CODES: ReadonlySet<string> = new Set(['EPERM', 'ENOTSUP', 'ENOSYS'])
+/** It belongs to another user, or its file system has no modes or is read-only. */
+const UNCHANGEABLE_CODES: ReadonlySet<string> = new Set(['EPERM', 'ENOTSUP', 'ENOSYS', 'EROFS'])
 
 type ChangeMode = (path: string, mode: number) => void
 
