@@ -31,6 +31,7 @@ import {
 } from '@ringledger/settings'
 import { aclPathsOf } from './access/acl-paths.ts'
 import { confineBroker, loopbackNote, staysOnLoopback } from './access/anonymous.ts'
+import { openReplicationProblem } from './access/open-replication.ts'
 import { type ConfigEnvironment, systemEnvironment } from './environment.ts'
 import { BROKER_KEYS } from './known-keys.ts'
 import { checkStorePaths, keepFileSizes, withNewSpelling } from './old-keys.ts'
@@ -116,6 +117,8 @@ export function readBrokerConfig(
     tls,
   }
   findConflicts(values, settings, (key) => read.lines.get(key) ?? 0, remarks)
+  const message = environment.startsNoServer ? undefined : openReplicationProblem(settings)
+  if (message !== undefined) remarks.problems.push({ line: 0, message })
   if (remarks.problems.length > 0) reject(source, remarks.problems)
   const shown = new Map([...effective, ...writtenTls(entries)])
   const warnings = formatRemarks(source, remarks.warnings)

@@ -85,10 +85,22 @@ test('a name server takes the same users, but has no permissions to check', () =
   assert.throws(() => load({ authorizationEnabled: 'true' }), /no access control here/)
 })
 
+test('a Raft broker whose clients authenticate does not start with an open replication port', () => {
+  const raft = ['enableDLegerCommitLog=true', 'dLegerPeers=n0-127.0.0.1:40911', 'dLegerSelfId=n0']
+  const secured = ['authenticationEnabled=true', USER]
+  assert.match(
+    problem(...raft, ...secured),
+    /pose as a replica.*set the same innerClientAuthenticationCredentials/,
+  )
+  for (const line of [INNER, 'allowReplicasWithoutSecret=true']) read(...raft, ...secured, line)
+  read('enableDLegerCommitLog=false', ...secured)
+})
+
 test('aclEnable=true needs files that can be used', (context) => {
   const home = mkdtempSync(join(tmpdir(), 'rocketmq-home-'))
   context.after(() => rmSync(home, { recursive: true }))
-  const asked = ['aclEnable=true', `rocketmqHome=${home}`]
+  const inner = INNER.replace('secret-1', 'inner')
+  const asked = ['aclEnable=true', `rocketmqHome=${home}`, inner]
   assert.match(problem('aclEnable=true'), /conf:1: .*set rocketmqHome/)
   assert.match(problem(...asked), /conf:1: .*there is no .*conf\/plain_acl.yml/)
   const file = join(home, 'conf', 'plain_acl.yml')
