@@ -32,6 +32,8 @@ export interface Frame {
 }
 
 export interface IntakeEvents {
+  /** True: the next frame waits until `proceed`. */
+  isFull?(): boolean
   onFrame(frame: Frame): void
   /** After the frames of one read. */
   onBatch(): void
@@ -138,7 +140,7 @@ export class FrameIntake {
     if (!this.#isPaused && !this.#wasFullRead && this.#resumptions === 0) this.#pausedMs = undefined
   }
 
-  /** False: a frame waits for memory. */
+  /** False: a frame waits for memory, or for its receiver. */
   #passFrames(nowMs: number): boolean {
     const bytes = this.#unread
     let at = this.#fillPartial(bytes)
@@ -152,7 +154,7 @@ export class FrameIntake {
         MAX_HEADER_CHARGE_BYTES,
       )
       const chargedBytes = sizeBytes + headerBytes + OVERHEAD_BYTES
-      mayRead = this.#account.take(chargedBytes)
+      mayRead = !this.#events.isFull?.() && this.#account.take(chargedBytes)
       if (!mayRead) break
       if (at + sizeBytes <= bytes.length) {
         this.#pass(bytes.subarray(at, at + sizeBytes), chargedBytes, nowMs)

@@ -40,6 +40,8 @@ const REJECTION_MS = 10_000
 const MAX_CALLS = 4_096
 /** The relay's own responses have no account. A client that leaves this many unread is gone. */
 const MAX_UNCHARGED_BYTES = 4 * 1024 * 1024
+/** Requests on which the relay itself works for one client. Its further ones wait in its socket. */
+export const MAX_DEFERRED = 256
 
 export interface RelayOwner extends PendingOptions {
   readonly guard: Guard
@@ -56,7 +58,7 @@ export interface RelayOwner extends PendingOptions {
   dial(target: ForwardTarget, client: ForwardedClient, onAccepted: (to: Socket) => void): () => void
   /** What a further broker must know of the client before its requests. */
   introduction(connection: RelayedConnection): readonly RequestInit[]
-  /** Takes a request. The owner passes it to `forward` or `respond`, now or later. */
+  /** Takes a request. The owner passes it to `forward` or `respond`, now or within `defer`. */
   onRequest(connection: RelayedConnection, frame: Frame): void
   /** Returns another body for the response, if it needs one. */
   onResponse(
@@ -104,6 +106,7 @@ export class RelayedConnection {
   /** From `move` until the next broker has accepted. */
   #isMoving = false
   #spokeMs = 0
+  #deferredCount = 0
   /** Until when a former leader may respond. Meanwhile it gets no further request. */
   #leavesAtMs: number | undefined
   #onIntroduced: () => void = () => {}
@@ -125,6 +128,7 @@ export class RelayedConnection {
       release: (chargedBytes) => this.#requests.release(chargedBytes),
     })
     const events = {
+      isFull: () => this.#deferredCount >= MAX_DEFERRED,
       onFrame: (frame: Frame) => this.#onClientFrame(frame),
       onBatch: () => this.flush(),
       onBroken: () => this.#giveUp('it sent bytes that are no remoting frame'),
@@ -161,6 +165,14 @@ export class RelayedConnection {
   respond({ command, chargedBytes }: Frame, response: RequestInit): void {
     this.#requests.release(chargedBytes)
     if (!isOneway(command)) this.#queueOwn(command, response)
+  }
+
+  /** Counts the owner's work on a request against this client's limit, until it has ended. */
+  defer(work: Promise<void>): void {
+    this.#deferredCount++
+    void work.catch(this.fail).then(() => {
+      if (this.#deferredCount-- === MAX_DEFERRED) this.#intake.proceed()
+    })
   }
 
   /** Does whatever is possible now: leaves a former leader, dials, and writes to both sides. */

@@ -15,7 +15,8 @@ import { RemotingClient } from '../../../network/src/client.ts'
 import type { Connection } from '../../../network/src/connection.ts'
 import { silentLog } from '../../../network/src/log.ts'
 import { dial, listening } from '../../../network/src/testing.ts'
-import { RequestRelay } from './request-relay.ts'
+import { MAX_DEFERRED } from './relayed-connection.ts'
+import { RequestRelay, type RequestRelayOptions } from './request-relay.ts'
 
 const HOST = '127.0.0.1'
 const KEY = 'key'
@@ -58,7 +59,11 @@ async function broker(context: TestContext, key?: string) {
   return { target: { host: HOST, port: listener.port, key }, next, received }
 }
 
-async function relayed(context: TestContext, consumers: string[] = []) {
+async function relayed(
+  context: TestContext,
+  consumers: string[] = [],
+  intercept: RequestRelayOptions['intercept'] = () => undefined,
+) {
   const probe = createServer().listen(0, HOST)
   await once(probe, 'listening')
   const { port } = probe.address() as { port: number }
@@ -66,8 +71,10 @@ async function relayed(context: TestContext, consumers: string[] = []) {
   const old = await broker(context)
   const relay = new RequestRelay({
     ...{ host: HOST, port, vipPort: 0, log: silentLog, credentials: undefined },
-    intercept: ({ code }) =>
-      code === RequestCode.LIVE_MIGRATION ? Promise.resolve({ code: 0 }) : undefined,
+    intercept: (request) =>
+      request.code === RequestCode.LIVE_MIGRATION
+        ? Promise.resolve({ code: 0 })
+        : intercept(request),
     consumersOf: async () => consumers,
     onResponse: () => {},
   })
@@ -187,4 +194,27 @@ test('a TLS client is spliced and reported, and bytes that are no frame close th
   const stranger = await dial(context, port)
   stranger.write('GET / HTTP/1.1\r\n\r\n')
   await new Promise((resolve) => stranger.once('close', resolve))
+})
+
+test("a burst of the relay's own work waits in its socket, and affects no other client", async (context) => {
+  const [limitReached, nameServer] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+  let startedCount = 0
+  const { connect, settle } = await relayed(context, [], async ({ ext }) => {
+    if (++startedCount === MAX_DEFERRED) limitReached.resolve()
+    await nameServer.promise
+    return { code: 0, remark: ext.topic }
+  })
+  const [greedy, other] = [await connect(), await connect()]
+  const topics = Array.from({ length: 3_000 }, (_, at) => `T${at}`)
+  const routes = topics.map((topic) =>
+    greedy.request({ code: RequestCode.GET_ROUTEINFO_BY_TOPIC, ext: { topic } }, LONG_MS),
+  )
+  await limitReached.promise
+  assert.equal((await settle(other)).code, 0)
+  assert.equal(startedCount, MAX_DEFERRED)
+  nameServer.resolve()
+  assert.deepEqual(
+    (await Promise.all(routes)).map(({ remark }) => remark),
+    topics,
+  )
 })

@@ -66,7 +66,6 @@ const POOL_BYTES = 128 * 1024 * 1024
 const MAX_CONNECTIONS = 20_000
 /** Each connection takes two files, and the broker needs as many after the move. */
 const FILES_PER_CONNECTION = 4
-const MAX_INTERCEPTED = 1_024
 const TICK_MS = 50
 
 export class RequestRelay {
@@ -96,7 +95,6 @@ export class RequestRelay {
   #isHolding = false
   #isDraining = false
   #moves = 0
-  #intercepted = 0
   #checkDrained: (() => void) | undefined
 
   /** @throws LedgerError BAD_CONFIG if the certificate cannot be used */
@@ -360,17 +358,13 @@ export class RequestRelay {
       this.#forward(connection, frame)
       return
     }
-    if (++this.#intercepted > MAX_INTERCEPTED + this.#connections.size) connection.reset()
     const proceed = (response: RequestInit | undefined): void => {
       if (!this.#connections.has(connection)) return
       if (response === undefined) this.#forward(connection, frame)
       else connection.respond(frame, response)
       connection.flush()
     }
-    void own
-      .then(proceed)
-      .catch(connection.fail)
-      .finally(() => this.#intercepted--)
+    connection.defer(own.then(proceed))
   }
 
   #forward(connection: RelayedConnection, frame: Frame): void {
