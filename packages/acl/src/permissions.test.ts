@@ -96,3 +96,23 @@ test('permissions are read as RocketMQ writes them, and malformed ones are rejec
     assert.equal(readAcl({ subject: 'User:u', policies: [{ entries }] }), reason)
   }
 })
+
+test('an unknown origin is denied exactly if some topic is', () => {
+  const topics = ['x', 'ax', 'ab', 'abx', 'abc']
+  for (let round = 0; round < 2_000; round++) {
+    const policies = (['Custom', 'Default'] as const).map((policyType) => ({
+      policyType,
+      entries: someEntries(),
+    }))
+    const permissions = new Permissions({ policies })
+    const [need, address] = [{ type: 'Topic', actions: [pick(ACTIONS)] } as const, pick(ADDRESSES)]
+    const isDenied = (name: string, isOrigin?: true): boolean =>
+      permissions.verdict({ ...need, name, isOrigin }, address) === 'denied'
+    const denied = topics.filter((name) => isDenied(name))
+    assert.deepEqual(
+      [topics.filter((name) => isDenied(name, true)), isDenied('', true)],
+      [denied, denied.length > 0],
+      JSON.stringify(policies),
+    )
+  }
+})

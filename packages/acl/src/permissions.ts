@@ -71,14 +71,14 @@ export class Permissions {
     return 'no policy'
   }
 
-  /** A Deny on all topics does not count, because it only states what holds without any entry. */
   #deniesOrigin(need: Need, address: string | undefined): boolean {
     const rules = this.#levels.flat()
-    const isException = (rule: Rule | undefined): boolean =>
-      rule?.isDenial === true && rule.rank > 0
-    if (need.name !== '') return isException(rules.find((rule) => fits(rule, need, address)))
+    const denies = (name: string): boolean =>
+      rules.find((rule) => fits(rule, { ...need, name }, address))?.isDenial === true
+    if (need.name !== '') return denies(need.name)
+    // No name has an asterisk, so this one matches a prefix and nothing more specific.
     return rules.some(
-      (rule) => isException(rule) && fits(rule, { ...need, name: rule.name }, address),
+      ({ isDenial, name, rank }) => isDenial && denies(rank === EXACT ? name : `${name}*`),
     )
   }
 }

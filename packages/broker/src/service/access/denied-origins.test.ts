@@ -92,9 +92,31 @@ for (const isInFile of [false, true]) {
     const world = worldDenying(t, 'Other', isInFile)
     for (const topic of HOLDERS) world.must('shop', Code.PULL_MESSAGE, headerOf(topic))
     world.must('shop', Code.GET_DEAD_LETTERS, headerOf(''))
+    const shown = leaksIn(world)
+    for (const way of ['POP_MESSAGE', 'ReceiveMessage']) {
+      assert.ok(shown.includes(`${way} %DLQ%VaultGroup`), `${way} is not in ${shown}`)
+    }
     world.must('shop', Code.QUERY_MESSAGE, headerOf('%DLQ%VaultGroup'))
   })
 }
+
+test('a Deny on all topics covers those that no more specific entry allows', (t) => {
+  const world = worldDenying(t, undefined)
+  const update = (resources: string[], decision: string): void => {
+    const entries = resources.map((resource) => ({ resource, actions: ['All'], decision }))
+    const policies = [{ policyType: 'Custom', entries }]
+    world.must('bank', Code.AUTH_UPDATE_ACL, { subject: 'User:shop' }, { policies })
+  }
+  update(['Topic:*'], 'Deny')
+  update([`Topic:${SystemTopic.TIMER}`], 'Allow')
+  assert.deepEqual(leaksIn(world), [])
+  update(['Topic:Vault'], 'Allow')
+  const shown = leaksIn(world)
+  // The rejected pops have left their messages in place.
+  for (const way of ['PULL_MESSAGE %RETRY%VaultGroup', 'POP_MESSAGE %DLQ%VaultGroup']) {
+    assert.ok(shown.includes(way), `${way} is not in ${shown}`)
+  }
+})
 
 test('a retry of a denied topic is neither skipped, nor sent back to another consumer group', (t) => {
   const world = worldDenying(t, 'Vault*')

@@ -307,7 +307,7 @@ const OF_CLIENTS: readonly (readonly [number, Rule])[] = [
   [Code.GET_MAX_OFFSET, metadata(fields(byTopic, 'Sub', 'Get'))],
   [Code.GET_MIN_OFFSET, metadata(fields(byTopic, 'Sub', 'Get'))],
   [Code.GET_EARLIEST_MSG_STORETIME, metadata(fields(byTopic, 'Sub', 'Get'))],
-  [Code.POP_MESSAGE, unchecked(consumer, 'Sub')],
+  [Code.POP_MESSAGE, fields(consumer, 'Sub')],
   [Code.POP_LITE_MESSAGE, fields(consumer, 'Sub')],
   [Code.LITE_SUBSCRIPTION_CTL, bodyList('subscriptionSet', named, 'Sub')],
   [Code.ACK_MESSAGE, popped],

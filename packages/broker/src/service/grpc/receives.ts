@@ -42,7 +42,6 @@ import {
 } from '../../shared/pop/popped.ts'
 import { Consumer, type Recipient } from '../../shared/pop/popped-frames.ts'
 import type { Credit } from '../../shared/response-frames.ts'
-import { uncheckedReadNeeds } from '../common/context/authorize.ts'
 import type { BrokerRequest, Response, Ticket } from '../common/context/request.ts'
 import { isLightTopic } from '../common/topics/light-topics.ts'
 import { boundTopicOf, namesIn } from '../common/topics/lite-names.ts'
@@ -92,7 +91,6 @@ export function admitReceive(call: GrpcCall, { group, messageQueue }: ReceiveReq
   const isLite = boundTopicOf(call.context.subscriptionGroups.get(group.name)) === topic
   const code = isLite ? RequestCode.POP_LITE_MESSAGE : RequestCode.POP_MESSAGE
   call.authorizeConsumer(code, group.name, topic)
-  call.authorizeAll(code, uncheckedReadNeeds(topic, ['Sub']))
   return code
 }
 

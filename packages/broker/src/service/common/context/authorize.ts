@@ -44,15 +44,12 @@ export function reauthorizeConsumer(
   group: string | undefined,
   topic: string,
   { access }: { readonly access: RevocableAccess | undefined },
-  isPop = false,
 ): void {
   if (access === undefined) return
   if (ticket.receivedMs !== undefined && ticket.receivedMs > access.grants.withdrawnAtMs) return
   const origin = { code: ticket.code, ticket, caller }
   if (group !== undefined) access.gate.demand(origin, consumerGroupNeed(group, ['Sub']))
   access.gate.demand(origin, topicNeed(topic, ['Sub']))
-  if (!isPop) return
-  for (const need of uncheckedReadNeeds(topic, ['Sub'])) access.gate.demand(origin, need)
 }
 
 /**

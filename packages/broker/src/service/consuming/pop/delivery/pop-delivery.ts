@@ -25,6 +25,7 @@ import type { Allowance } from '../../../common/port/response-memory.ts'
 import type { Receiver } from '../../../common/quotas/quotas.ts'
 import type { ConsumingContext } from '../../context.ts'
 import { RECHECK_MS } from '../../groups/members/waiting-queues.ts'
+import { authorizePopped } from '../../pull/denied-origins.ts'
 import { afterFetch } from '../../scan/after-fetch.ts'
 import type { Checkpoint, OrderState } from '../model/checkpoint.ts'
 import type { PopRequest } from '../model/pop-request.ts'
@@ -158,7 +159,9 @@ export class PopDelivery<P extends Pop = Pop> {
       const limited = limits === most && room >= pop.maxMessages ? pop : { ...pop, ...limits }
       const claims = hasDue ? this.#due?.select(limited) : undefined
       if (claims?.length) return { ...NOTHING, claims }
-      return this.#source.find(limited, order, memory.allowanceOf(ticket), nowMs)
+      const found = this.#source.find(limited, order, memory.allowanceOf(ticket), nowMs)
+      this.#authorizeFound(pop, ticket, found)
+      return found
     }
     afterFetch(this.#context, ticket, read, (found) => {
       if (found === undefined) this.#source.wakeAnother(pop)
@@ -185,10 +188,20 @@ export class PopDelivery<P extends Pop = Pop> {
 
   #reauthorize(pop: P, ticket: Ticket): void {
     try {
-      reauthorizeConsumer(ticket, pop.caller, pop.group, pop.topic.topicName, this.#context, true)
+      reauthorizeConsumer(ticket, pop.caller, pop.group, pop.topic.topicName, this.#context)
     } catch (error) {
       // Another user of the consumer group may be waiting.
       this.#source.wakeAnother(pop)
+      throw error
+    }
+  }
+
+  #authorizeFound(pop: P, ticket: Ticket, found: PopScanResult): void {
+    try {
+      authorizePopped(pop.topic.topicName, found.queues, pop.caller, ticket, this.#context)
+    } catch (error) {
+      this.#source.finish(pop, found, [])
+      this.#source.wakeAnother(pop, found)
       throw error
     }
   }
