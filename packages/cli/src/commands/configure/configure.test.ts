@@ -309,6 +309,13 @@ test('--cores chooses broker groups, and the threads that a broker would choose 
   assert.deepEqual(chosen(32, { cores: 32, groups: 3, witness: ['n2'] }), [3, 5])
 })
 
+test('the file hosts lists each host once, the name servers first', (context) => {
+  const { dir } = configure(context, ['a.test', 'b.test', 'c.test'], {
+    nameServers: ['ns.test', 'a.test'],
+  })
+  assert.equal(readFileSync(join(dir, 'hosts'), 'utf8'), 'ns.test\na.test\nb.test\nc.test\n')
+})
+
 test('broker groups use the directories of --data-dir in turn', (context) => {
   const options = configure(context, SERVERS, { groups: 3, dataDir: ['/mnt/a', '/mnt/b/'] })
   assert.deepEqual(
@@ -373,7 +380,9 @@ test('text with the syntax of a generated file is rejected in every option, or r
 
 test('a command line of 0.6.0 writes the files that it wrote there', (context) => {
   const { dir } = configure(context, SERVERS, { cluster: 'X' })
-  const texts = readdirSync(dir).map((name) => `${name}\n${readFileSync(join(dir, name), 'utf8')}`)
+  const texts = ['admin.env', 'broker.conf', 'namesrv.conf'].map(
+    (name) => `${name}\n${readFileSync(join(dir, name), 'utf8')}`,
+  )
   assert.equal(
     texts.join('').replace(/(password":"|secretKey":"|SECRET_KEY=)[\w-]+/g, '$1'),
     [

@@ -23,11 +23,12 @@ import {
   CLIENT_FOLDER,
   type Files,
   filesIn,
+  HOSTS_FILE,
   PACKAGE_DIRECTORY,
   rejectExisting,
   writeFolder,
 } from './folder.ts'
-import { DATA_DIRECTORY, resourceAdvice, storePathOf, threadSettings } from './host-resources.ts'
+import { kvConfigPathOf, resourceAdvice, storePathOf, threadSettings } from './host-resources.ts'
 import type { ConfigureOptions } from './options.ts'
 import { localRelayEnvironment } from './relay.ts'
 import {
@@ -166,6 +167,8 @@ function writeOneSite(servers: readonly string[], options: ConfigureOptions): vo
     ...serverFiles(servers, groups, options),
     ...groupAddressFiles(servers, groups, options),
   ]
+  const hosts = new Set([...(options.nameServers ?? []), ...servers])
+  own.push([HOSTS_FILE, `${[...hosts].join('\n')}\n`])
   const hasTls = options.tls === true
   if (options.sqs) own.push(['sqs.env', sqsEnvironment(servers, groups, hasTls)])
   const tls = tlsOf(servers, options, options.dir)
@@ -320,7 +323,7 @@ export function serverFiles(
   const nameServer = formatProperties([
     ['listenPort', String(NAME_SERVER_PORT)],
     ...(hosts.some(isIPv6) ? [['bindAddress', '::'] as const] : []),
-    ['kvConfigPath', join(DATA_DIRECTORY, 'namesrv/kvConfig.json')],
+    ['kvConfigPath', kvConfigPathOf(options)],
     ...users,
     ...(tls ? SERVER_TLS : []),
   ])

@@ -18,6 +18,8 @@ import { reject } from './broker-group-plan.ts'
 
 /** Where the units of systemd expect the package. */
 export const PACKAGE_DIRECTORY = '/opt/ringledger'
+/** The hosts on which to install the folder, one per line. They do not need this file. */
+export const HOSTS_FILE = 'hosts'
 export const TLS_FOLDER = 'tls'
 export const TLS_FILE: string = `${TLS_FOLDER}/tls.properties`
 /** Subfolders for hosts that must not get the cluster's secrets. Each is a folder to install. */

@@ -30,6 +30,13 @@ export function storePathOf(
   return posix.join(directory, groups.length === 1 ? 'store' : `store-${group.name}`)
 }
 
+/** The name server shares the first directory. */
+export function kvConfigPathOf({
+  dataDir: [first = DATA_DIRECTORY] = [],
+}: ResourceOptions): string {
+  return posix.join(first, 'namesrv/kvConfig.json')
+}
+
 /** Empty without `--cores`: each broker then chooses from the cores that it finds. */
 export function threadSettings(
   servers: readonly string[],
@@ -63,7 +70,7 @@ export function resourceAdvice(
   const outside = dataDir.filter((path) => !`${path}/`.startsWith(`${DATA_DIRECTORY}/`))
   if (outside.length > 0) {
     lines.push(
-      `Mount ${outside.join(', ')} on every host before you install. That step adds the stores to ReadWritePaths= of the broker's systemd unit.`,
+      `Mount ${outside.join(', ')} on every host before you install. That step lets the systemd units write there.`,
     )
   }
   return lines.map((line) => `${line}\n`).join('')

@@ -1,8 +1,9 @@
 /** What `ringledger install` needs of the host. Tests supply a directory and record the commands. */
 import { spawnSync } from 'node:child_process'
 import { connect } from 'node:net'
+import { setTimeout as delay } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
-import type { HostPort } from '@ringledger/base'
+import { type HostPort, systemClock } from '@ringledger/base'
 import { type ConfigEnvironment, systemEnvironment } from '@ringledger/config/environment'
 
 /** The one that systemd gives to services. */
@@ -18,6 +19,8 @@ export interface InstallHost {
   readonly environment: ConfigEnvironment
   run(words: readonly string[]): { readonly isOk: boolean; readonly output: string }
   accepts(address: HostPort): Promise<boolean>
+  monotonicMs(): number
+  pause(durationMs: number): Promise<void>
   say(line: string): void
 }
 
@@ -42,6 +45,8 @@ export function systemHost(): InstallHost {
         socket.on('timeout', end(false)).on('error', end(false))
       })
     },
+    monotonicMs: systemClock.monotonicMs,
+    pause: delay,
     say: (line) => void process.stdout.write(`${line}\n`),
   }
 }

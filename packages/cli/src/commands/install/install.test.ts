@@ -2,13 +2,14 @@ import assert from 'node:assert/strict'
 import {
   appendFileSync,
   cpSync,
-  existsSync,
+  lstatSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
   readFileSync,
   rmSync,
   statSync,
+  symlinkSync,
   writeFileSync,
 } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -20,7 +21,8 @@ import { renewedFiles } from '../configure/tls-files.ts'
 import { runInstall } from './install.ts'
 
 const HOSTS = ['10.0.0.11', '10.0.0.12', '10.0.0.13']
-const UNITS = new URL('../../../../../', import.meta.url)
+const UNITS = new URL('../../../../../deploy/systemd', import.meta.url)
+const SYSTEM = 'root/etc/systemd/system'
 
 function write(path, text) {
   mkdirSync(dirname(path), { recursive: true })
@@ -31,6 +33,7 @@ function writePackage(directory, version) {
   write(join(directory, 'package.json'), JSON.stringify({ version }))
   write(join(directory, 'dist/commit.txt'), '')
   write(join(directory, 'node_modules/library.js'), '')
+  cpSync(UNITS, join(directory, 'deploy/systemd'), { recursive: true })
 }
 
 const lookUp = (name) => (name === 'ns.example' ? ['10.0.0.31'] : [])
@@ -63,6 +66,7 @@ function setUp(context, options = {}) {
     ...more
   } = {}) => {
     const [said, commands] = [[], []]
+    let nowMs = 0
     const { mock } = context.mock.method(process.stderr, 'write', (text) => said.push(text))
     const code = await runInstall(
       at(folder),
@@ -79,14 +83,15 @@ function setUp(context, options = {}) {
           return { isOk: words[0] !== fails, output: `output of ${words[0]}` }
         },
         accepts: async () => true,
+        monotonicMs: () => nowMs,
+        pause: async (durationMs) => void (nowMs += durationMs),
         say: (line) => said.push(line),
         ...more,
       },
     )
     mock.restore()
     const units = commands.find(([, verb]) => verb === 'enable')?.slice(3) ?? []
-    for (const unit of units)
-      assert.ok(existsSync(new URL(unit.replace('/opt/ringledger/', ''), UNITS)), unit)
+    for (const unit of units) assert.ok(lstatSync(at(`${SYSTEM}/${unit}`)).isFile(), unit)
     return {
       code,
       commands,
@@ -118,7 +123,7 @@ test('a host gets the units of its roles', async (context) => {
 })
 
 test('a dry run prints the steps of a real one, and takes none', async (context) => {
-  const { at, install, installed } = setUp(context, { tls: true, dataDir: ['/mnt/a 100%'] })
+  const { at, install, installed } = setUp(context, { tls: true, dataDir: ['/mnt/a'] })
   const dry = await install({ dryRun: true, isSuperuser: false })
   assert.deepEqual([dry.code, dry.commands, readdirSync(at('root'))], [0, [], ['run']])
   const { said, commands } = await install()
@@ -126,8 +131,51 @@ test('a dry run prints the steps of a real one, and takes none', async (context)
   assert.deepEqual(commands[0], ['useradd', '--system', 'ringledger'])
   assert.deepEqual(readdirSync(installed('')), ['admin.env', 'broker.conf', 'namesrv.conf', 'tls'])
   assert.equal(statSync(installed('tls/peer.key')).mode & 0o777, 0o600)
-  const dropIn = at('root/etc/systemd/system/ringledger-broker.service.d/stores.conf')
-  assert.match(readFileSync(dropIn, 'utf8'), /^ReadWritePaths="\/mnt\/a 100%%\/store"$/m)
+})
+
+test('both servers can write to their data directory, also below /home', async (context) => {
+  const { at, install, installed } = setUp(context, { dataDir: ['/home/a 100%'] })
+  const logs = 'storePathCommitLog=/home/a 100%/store/log\nstorePathDLedgerCommitLog=/mnt/raft\n'
+  appendFileSync(at('cluster/broker.conf'), logs)
+  const { commands } = await install()
+  assert.match(readFileSync(installed('namesrv.conf'), 'utf8'), /=\/home\/a 100%\/namesrv\//)
+  assert.deepEqual(
+    commands.filter(([program]) => program === 'install').map((words) => words.at(-1)),
+    ['home/a 100%/namesrv', 'home/a 100%/store', 'mnt/raft'].map((path) => at(`root/${path}`)),
+  )
+  for (const [unit, list] of [
+    ['namesrv', '"/home/a 100%%/namesrv"'],
+    ['broker', '"/home/a 100%%/store" "/mnt/raft"'],
+  ]) {
+    const text = readFileSync(at(`${SYSTEM}/ringledger-${unit}.service.d/stores.conf`), 'utf8')
+    assert.deepEqual(text.match(/^\w+=.*/gm), [
+      `RequiresMountsFor=${list}`,
+      'ProtectHome=tmpfs',
+      `BindPaths=${list}`,
+    ])
+  }
+})
+
+test("units are copies that follow the package and replace 0.7.0's links, but not the operator's", async (context) => {
+  const { at, install } = setUp(context)
+  const [broker, nameServer] = ['broker', 'namesrv'].map((name) => `ringledger-${name}.service`)
+  write(at(`${SYSTEM}/${nameServer}`), '# Mine.\n')
+  symlinkSync(`/opt/ringledger/deploy/systemd/${broker}`, at(`${SYSTEM}/${broker}`))
+  await install()
+  appendFileSync(at(`package/deploy/systemd/${broker}`), '# New.\n')
+  const { said } = await install()
+  const text = readFileSync(at(`${SYSTEM}/${broker}`), 'utf8')
+  assert.match(text, /^RequiresMountsFor=\/opt\/ringledger$.*# New\.\n$/ms)
+  assert.equal(readFileSync(at(`${SYSTEM}/${nameServer}`), 'utf8'), '# Mine.\n')
+  assert.deepEqual(said.match(/^Kept your own \S+/gm), [
+    `Kept your own /etc/systemd/system/${nameServer}.`,
+  ])
+})
+
+test('replicas that are still starting are not reported as missing', async (context) => {
+  let probeCount = 0
+  const { said } = await setUp(context).install({ accepts: async () => ++probeCount > 9 })
+  assert.match(said, /^Next: create users/m)
 })
 
 test('a repetition keeps settings and the package, and takes only newer certificates', async (context) => {
@@ -151,11 +199,16 @@ test('a repetition keeps settings and the package, and takes only newer certific
 test('the last lines say what is missing', async (context) => {
   const { install } = setUp(context, { loadBalancer: '10.0.0.10' })
   const first = await install({ accepts: async ({ host }) => host === HOSTS[1] })
-  assert.match(first.said, /need HAProxy.*\nNext: install on the other hosts.* at 10.0.0.13:10911;/)
+  assert.match(
+    first.said,
+    /need HAProxy.*\nWaiting.*\nNext: install on the other hosts.* at 10.0.0.13:10911;/,
+  )
   const witnessed = await setUp(context, { witness: ['n2'] }).install({
     accepts: async () => false,
   })
   assert.match(witnessed.said, /at 10.0.0.12:10911, 10.0.0.13:40911;/)
+  const upgraded = await install({ folder: 'root/etc/ringledger' })
+  assert.match(upgraded.said, /output of runuser$/)
   const unready = await install({ fails: 'runuser' })
   assert.match(unready.said, /output of runuser\n.*the cluster is not ready/)
   const failed = await install({ fails: 'systemctl' })
@@ -181,6 +234,11 @@ test('what cannot work is rejected before the first step', async (context) => {
       {},
       /has release 0.9.0, and this is 1.0.0/,
       ({ at }) => writePackage(at('root/opt/ringledger'), '0.9.0'),
+    ],
+    [
+      {},
+      /cannot reach \/root\/log/,
+      ({ at }) => appendFileSync(at('cluster/broker.conf'), 'storePathCommitLog=/root/log\n'),
     ],
     [{}, /belongs to another cluster/, elsewhere],
     [{ folder: 'cluster/client' }, /add --listen/, ({ install }) => install()],

@@ -13,9 +13,13 @@ import { type InstallHost, systemHost } from './host.ts'
 import type { InstallOptions } from './options.ts'
 import { isLocalRelay, peersIn } from './services.ts'
 import { type Plan, planInstall, type Step, USER } from './steps.ts'
+import { UNIT_DIRECTORY } from './unit-files.ts'
 
 const LOAD_ADMIN = `. ${DEFAULT_DIRECTORY}/admin.env`
 const WAIT_SECONDS = 60
+/** For replicas that are just starting. The first hosts of a cluster wait all of it. */
+const PROBE_SECONDS = 10
+const PROBE_PAUSE_MS = 500
 const OTHER_PROGRAMS = [
   ['haproxy.cfg', 'Clients need HAProxy with haproxy.cfg (docs/operate/load-balancer.md).'],
   [
@@ -39,6 +43,9 @@ export async function runInstall(
     }
     for (const name of plan.kept) {
       host.say(`Kept ${DEFAULT_DIRECTORY}/${name}, although ${join(folder, name)} differs.`)
+    }
+    for (const unit of plan.keptUnits) {
+      host.say(`Kept your own ${UNIT_DIRECTORY}/${unit}. To get that of the package, remove it.`)
     }
     if (dryRun) host.say('Nothing has changed. To take these steps, omit --dry-run.')
     else await sayWhatIsNext(plan, host)
@@ -65,7 +72,8 @@ function take(step: Step): void {
   }
 }
 
-async function sayWhatIsNext({ units, roles, names }: Plan, host: InstallHost): Promise<void> {
+async function sayWhatIsNext(plan: Plan, host: InstallHost): Promise<void> {
+  const { units, roles, names } = plan
   host.say(`Running: ${units.map((unit) => basename(unit, '.service')).join(', ')}.`)
   for (const [name, line] of OTHER_PROGRAMS) if (names.includes(name)) host.say(line)
   if (roles.groups.length === 0) {
@@ -80,8 +88,7 @@ async function sayWhatIsNext({ units, roles, names }: Plan, host: InstallHost): 
     .slice(0, 1)
     .flatMap(addressesToProbe)
     .filter((peer) => !isHere(peer.host, host.environment))
-  const accepting = await Promise.all(others.map((peer) => host.accepts(peer)))
-  const absent = others.filter((_, at) => !accepting[at]).map((peer) => formatHostPort(peer))
+  const absent = (await absentOf(others, host)).map((peer) => formatHostPort(peer))
   if (absent.length > 0) {
     host.say(
       `Next: install on the other hosts. No replica accepts connections at ${absent.join(', ')}; if one runs there, check the firewall.`,
@@ -91,10 +98,25 @@ async function sayWhatIsNext({ units, roles, names }: Plan, host: InstallHost): 
       'Next: add a new replica with mqadmin addMember (docs/operate/maintenance.md), or a standby site with mqadmin site add.',
     )
   } else if (names.includes('admin.env')) {
-    awaitCluster(host)
+    awaitCluster(plan, host)
   } else {
     host.say('Next: check the cluster with mqadmin doctor.')
   }
+}
+
+async function absentOf(peers: readonly HostPort[], host: InstallHost): Promise<HostPort[]> {
+  const probe = async (some: readonly HostPort[]): Promise<HostPort[]> => {
+    const accepting = await Promise.all(some.map((peer) => host.accepts(peer)))
+    return some.filter((_, at) => !accepting[at])
+  }
+  const endMs = host.monotonicMs() + PROBE_SECONDS * 1000
+  let absent = await probe(peers)
+  if (absent.length > 0) host.say(`Waiting up to ${PROBE_SECONDS} s for the other replicas.`)
+  while (absent.length > 0 && host.monotonicMs() < endMs) {
+    await host.pause(PROBE_PAUSE_MS)
+    absent = await probe(absent)
+  }
+  return absent
 }
 
 /** A probe of the replication port is logged as a warning, but a witness has no other. */
@@ -107,15 +129,16 @@ function addressesToProbe(keys: Keys): HostPort[] {
   }))
 }
 
-function awaitCluster(host: InstallHost): void {
+function awaitCluster({ isFromInstalled }: Plan, host: InstallHost): void {
   host.say(`Waiting up to ${WAIT_SECONDS} s for the cluster.`)
-  const script = `${LOAD_ADMIN} && mqadmin doctor --wait ${WAIT_SECONDS}`
+  const script = `${LOAD_ADMIN} && mqadmin doctor --wait ${WAIT_SECONDS} && mqadmin clusterList --own-addresses`
   // Not as root, because the servers' user can write the file that this runs.
   const { isOk, output } = host.run(['runuser', '-u', USER, '--', 'sh', '-c', script])
   host.say(output)
+  if (isOk && isFromInstalled) return
   host.say(
     isOk
-      ? 'Next: create users and send a message (docs/operate/three-servers.md), after:'
+      ? 'Next: create users and check the failover (docs/operate/three-servers.md). The leader has broker id 0. On its host, start with:'
       : 'This host is installed, but the cluster is not ready. Next: check it with mqadmin doctor, after:',
   )
   host.say(`  ${LOAD_ADMIN}`)

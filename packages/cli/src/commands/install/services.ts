@@ -1,5 +1,5 @@
 /** Which systemd units the files of `ringledger configure` mean for this host. */
-import { basename } from 'node:path'
+import { basename, dirname } from 'node:path'
 import { parseHostPort, splitList } from '@ringledger/base'
 import { CONFIG_PATHS_KEY, isHere } from '@ringledger/config'
 import { parsePeers } from '@ringledger/settings'
@@ -13,8 +13,7 @@ import {
 } from '../configure/folder.ts'
 import type { InstallHost } from './host.ts'
 
-export const BROKER_UNIT = 'ringledger-broker.service'
-export const RELAY_UNIT = 'relay/ringledger-relay.service'
+const STORE_KEYS = ['storePathRootDir', 'storePathCommitLog', 'storePathDLedgerCommitLog']
 
 export interface Roles {
   /** The settings of each broker group; none in a folder for a relay. */
@@ -25,12 +24,14 @@ export interface Roles {
   readonly relayOptions: string | undefined
 }
 
-interface Service {
+export interface Service {
   /** Below deploy/systemd. */
   readonly unit: string
   /** The unit cannot start without it. */
   readonly file: string
   isForHost(roles: Roles): boolean
+  /** Those that its settings name for its data. */
+  directoriesOf?(roles: Roles, read: ReadFile): string[]
 }
 
 const SERVICES: readonly Service[] = [
@@ -38,10 +39,20 @@ const SERVICES: readonly Service[] = [
     unit: 'ringledger-namesrv.service',
     file: 'namesrv.conf',
     isForHost: ({ hasNameServer }) => hasNameServer,
+    directoriesOf(_, read) {
+      const path = keysOf('namesrv.conf', read('namesrv.conf') ?? '').get('kvConfigPath')
+      return path ? [dirname(path)] : []
+    },
   },
-  { unit: BROKER_UNIT, file: 'broker.conf', isForHost: ({ hasReplica }) => hasReplica },
   {
-    unit: RELAY_UNIT,
+    unit: 'ringledger-broker.service',
+    file: 'broker.conf',
+    isForHost: ({ hasReplica }) => hasReplica,
+    directoriesOf: ({ groups }) =>
+      groups.flatMap((keys) => STORE_KEYS.flatMap((key) => keys.get(key) || [])),
+  },
+  {
+    unit: 'relay/ringledger-relay.service',
     file: 'relay.env',
     isForHost: ({ groups }) => groups.length === 0,
   },
@@ -75,10 +86,8 @@ export function rolesOf(read: ReadFile, host: InstallHost): Roles {
 }
 
 /** `has`: whether the folder to install has a file. */
-export function unitsOf(roles: Roles, has: (name: string) => boolean): string[] {
-  return SERVICES.filter(({ file, isForHost }) => has(file) && isForHost(roles)).map(
-    ({ unit }) => unit,
-  )
+export function servicesOf(roles: Roles, has: (name: string) => boolean): Service[] {
+  return SERVICES.filter(({ file, isForHost }) => has(file) && isForHost(roles))
 }
 
 export function peersIn(keys: Keys): readonly { id: string; host: string; port: number }[] {

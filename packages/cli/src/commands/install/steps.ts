@@ -4,12 +4,13 @@
  */
 import { X509Certificate } from 'node:crypto'
 import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs'
-import { basename, dirname, join, resolve, sep } from 'node:path'
+import { basename, dirname, isAbsolute, join, posix, resolve, sep } from 'node:path'
 import { LedgerError, releaseAt, releaseText, shellWord } from '@ringledger/base'
 import { reject } from '../configure/broker-group-plan.ts'
 import {
   CLIENT_FOLDER,
   filesIn,
+  HOSTS_FILE,
   PACKAGE_DIRECTORY,
   RELAY_FOLDER,
   replaceFile,
@@ -18,7 +19,8 @@ import {
 import { DATA_DIRECTORY } from '../configure/host-resources.ts'
 import { DEFAULT_DIRECTORY } from '../configure/site-settings.ts'
 import type { InstallHost } from './host.ts'
-import { BROKER_UNIT, isLocalRelay, type Roles, rolesOf, unitsOf } from './services.ts'
+import { isLocalRelay, type Roles, rolesOf, servicesOf } from './services.ts'
+import { dropInText, isReplaceable, UNIT_DIRECTORY, unitText } from './unit-files.ts'
 
 export const USER = 'ringledger'
 const NODE_CHECK = 'bin/js/check-node.mjs'
@@ -33,6 +35,10 @@ export interface Step {
 export interface Plan {
   readonly steps: readonly Step[]
   readonly units: readonly string[]
+  /** Those that the operator has written. */
+  readonly keptUnits: readonly string[]
+  /** The folder is the installed one, as in an upgrade. */
+  readonly isFromInstalled: boolean
   readonly roles: Roles
   readonly names: readonly string[]
   /** Installed files that stay, although those of the folder differ. */
@@ -50,8 +56,8 @@ export function planInstall(folder: string, host: InstallHost): Plan {
   const read = (name: string) =>
     has('broker.conf') || has(name) ? (installed(name) ?? given(name)) : undefined
   const roles = rolesOf(read, host)
-  const units = unitsOf(roles, has)
-  if (units.length === 0) {
+  const services = servicesOf(roles, has)
+  if (services.length === 0) {
     reject(`${folder} has no files for this host: name a folder that ringledger configure wrote`)
   }
   if (
@@ -68,7 +74,8 @@ export function planInstall(folder: string, host: InstallHost): Plan {
   const copied = differing.filter(
     (name) => installed(name) === undefined || isRenewed(name, folder, target),
   )
-  const unitPaths = units.map((unit) => `${PACKAGE_DIRECTORY}/deploy/systemd/${unit}`)
+  const units = services.map(({ unit }) => basename(unit))
+  const written = services.map(({ unit }) => unit).filter((unit) => isReplaceable(unit, host))
   const steps = [
     ...(host.run(['id', '-u', USER]).isOk ? [] : [command(host, 'useradd', '--system', USER)]),
     ...packageSteps(host),
@@ -77,10 +84,16 @@ export function planInstall(folder: string, host: InstallHost): Plan {
       take: () => replaceFile(join(target, name), readFileSync(join(folder, name))),
     })),
     command(host, 'chown', '-R', USER, target),
-    ...(roles.hasReplica ? storeSteps(roles, host) : []),
-    command(host, 'systemctl', 'enable', '--now', ...unitPaths),
+    ...written.map((unit) => writeForSystemd(host, basename(unit), unitText(unit, host))),
+    ...services.flatMap(({ unit, directoriesOf }) =>
+      directorySteps(unit, directoriesOf?.(roles, read) ?? [], host),
+    ),
+    command(host, 'systemctl', 'daemon-reload'),
+    command(host, 'systemctl', 'enable', '--now', ...units),
   ]
-  return { steps, units, roles, names, kept: differing.filter((name) => !copied.includes(name)) }
+  const keptUnits = units.filter((unit) => !isReplaceable(unit, host))
+  const kept = differing.filter((name) => !copied.includes(name))
+  return { steps, units, keptUnits, isFromInstalled: folder === target, roles, names, kept }
 }
 
 function command(host: InstallHost, ...words: string[]): Step {
@@ -103,7 +116,8 @@ function namesIn(folder: string): string[] {
   const key = names.find((name) => ['ca.key', 'peer-ca.key'].includes(basename(name)))
   if (key !== undefined)
     reject(`${join(folder, key)} is the key of a CA, which no host may have: move it away`)
-  return names.filter((name) => ![CLIENT_FOLDER, RELAY_FOLDER].includes(name.split('/')[0] ?? ''))
+  const forOthers = [CLIENT_FOLDER, RELAY_FOLDER, HOSTS_FILE]
+  return names.filter((name) => !forOthers.includes(name.split('/')[0] ?? ''))
 }
 
 /** The other hosts would reject the certificates of another CA. */
@@ -174,22 +188,29 @@ function packageSteps(host: InstallHost): Step[] {
   ]
 }
 
-/** systemd creates the data directory, and keeps the broker from writing anywhere else. */
-function storeSteps({ groups }: Roles, host: InstallHost): Step[] {
-  const stores = groups
-    .flatMap((keys) => keys.get('storePathRootDir') ?? [])
-    .filter((path) => !`${path}/`.startsWith(`${DATA_DIRECTORY}/`))
-  if (stores.length === 0) return []
-  const path = `/etc/systemd/system/${BROKER_UNIT}.d/stores.conf`
-  const quoted = stores.map((store) => JSON.stringify(store).replaceAll('%', '%%'))
-  const text = `# Generated; the next installation replaces it.\n[Service]\nReadWritePaths=${quoted.join(' ')}\n`
+/** systemd creates the data directory, and keeps a server from writing anywhere else. */
+function directorySteps(unit: string, named: readonly string[], host: InstallHost): Step[] {
+  const isIn = (path: string, parent: string): boolean => `${path}/`.startsWith(`${parent}/`)
+  const all = [...new Set(named.filter(isAbsolute).map((path) => posix.resolve(path)))]
+  const directories = all.filter(
+    (path) => !isIn(path, DATA_DIRECTORY) && !all.some((one) => one !== path && isIn(path, one)),
+  )
+  if (directories.length === 0) return []
+  const hidden = directories.find((path) => isIn(path, '/root'))
+  if (hidden !== undefined) {
+    reject(`the user ${USER} cannot reach ${hidden}: keep the data outside /root`)
+  }
   return [
-    ...stores
-      .map((store) => join(host.root, store))
-      // One that has files may belong to a broker that still runs.
-      .filter((store) => !existsSync(store) || readdirSync(store).length === 0)
-      .map((store) => command(host, 'install', '-d', '-m', '700', '-o', USER, store)),
-    { text: `write ${path}`, take: () => replaceFile(join(host.root, path), text, 0o644) },
-    command(host, 'systemctl', 'daemon-reload'),
+    ...directories
+      .map((path) => join(host.root, path))
+      // One that has files may belong to a server that still runs.
+      .filter((path) => !existsSync(path) || readdirSync(path).length === 0)
+      .map((path) => command(host, 'install', '-d', '-m', '700', '-o', USER, path)),
+    writeForSystemd(host, `${basename(unit)}.d/stores.conf`, dropInText(directories)),
   ]
+}
+
+function writeForSystemd(host: InstallHost, name: string, text: string): Step {
+  const path = `${UNIT_DIRECTORY}/${name}`
+  return { text: `write ${path}`, take: () => replaceFile(join(host.root, path), text, 0o644) }
 }
