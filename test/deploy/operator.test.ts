@@ -3,24 +3,21 @@
  * The servers run systemd, so the units count, too.
  */
 import assert from 'node:assert/strict'
-import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { basename, join } from 'node:path'
+import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { eventually } from '../harness/eventually.ts'
-import { packTarball } from '../pack/tarball.ts'
-import { Network } from './namespaces.ts'
+import { Operator } from './operator.ts'
 import { commandsOf } from './page.ts'
-import { noSystemd, SystemdServer } from './systemd-server.ts'
+import { noSystemd, type SystemdServer } from './systemd-server.ts'
 
-const PAGE = 'three-servers.md'
 const MAINTENANCE = 'maintenance.md'
-/** `scp -r A B root@ADDRESS:` leaves both where the test takes them to that server. */
-const SCP = `#!/bin/sh
-to=\${4#root@}
-mkdir -p "/sent/\${to%:}" && cp -r "$2" "$3" "/sent/\${to%:}"
-`
 const INSTALL_COPY = 'package/bin/ringledger install /root/copy'
+/** What `configure --data-dir` would have written, and a link as operators make them. */
+const MOVE_HOME = `systemctl stop ringledger-broker ringledger-namesrv
+mkdir -m 700 /home/data && mv /var/lib/ringledger/* /home/data && ln -s /home/data /data
+sed -i s,/var/lib/ringledger,/home/data, /etc/ringledger/namesrv.conf
+sed -i s,/var/lib/ringledger,/data, /etc/ringledger/broker.conf
+/opt/ringledger/bin/ringledger install`
 /** Prints the serial number of the certificate at $1:$2, if the CA in $3 has signed it. */
 const SERIAL = `serial() {
   openssl s_client -connect "$1:$2" -CAfile "/etc/ringledger/tls/$3" -verify_return_error \\
@@ -34,8 +31,6 @@ const credentials = { accessKey: 'shop', secretKey: 'a secret' }
 const client = await connect({ nameServers: '127.0.0.1:9876', credentials })
 await client.topic('orders').send(Buffer.from('relayed'))
 await client.close()`
-const LOG = "journalctl --no-pager --lines 60 --unit 'ringledger-*'"
-const WELL = /^The cluster is healthy: 3 brokers respond\.$/m
 
 const skip = noSystemd()
 /**
@@ -44,85 +39,27 @@ const skip = noSystemd()
 const growing = process.env.GROW === 'true' ? it : () => {}
 
 describe('three servers, by the page alone', { skip }, () => {
-  const directory = mkdtempSync(join(tmpdir(), 'operator-'))
-  const network = skip === false ? new Network() : undefined
-  let tarball = ''
-  let servers = []
+  const operator = new Operator()
+  const { type, administer, carry, newServer, well } = operator
+  let servers: SystemdServer[] = []
   /** The operator's own machine, and later the host of an application. */
   let desk: SystemdServer
 
   before(async () => {
-    tarball = await packTarball(directory)
-    writeFileSync(join(directory, 'scp'), SCP)
-    chmodSync(join(directory, 'scp'), 0o755)
-    const booting = [0, 1, 2].map((at) => newServer(`n${at}`, `10.0.0.1${at + 1}`))
-    ;[desk, ...servers] = await Promise.all([newServer('desk', '10.0.0.21'), ...booting])
-    desk.copyIn(join(directory, 'scp'), '/usr/local/bin/scp')
+    await operator.boot()
+    ;({ desk, servers } = operator)
   })
 
-  after(async () => {
-    await Promise.all([desk, ...servers].map((server) => server?.remove()))
-    network?.remove()
-    rmSync(directory, { recursive: true, force: true })
-  })
-
-  /** A machine with the tarball in /root, which an upgrade needs. */
-  async function newServer(name, address) {
-    const server = new SystemdServer(network, name, address, directory)
-    await server.boot()
-    server.copyIn(tarball, `/root/${basename(tarball)}`)
-    return server
-  }
-
-  async function type(server, commands) {
-    const { code, stdout, stderr } = await server.run(`set -e\n${commands}`)
-    const log = code === 0 ? '' : (await server.run(LOG)).stdout
-    assert.equal(code, 0, `${server.name}: ${commands}${stdout}${stderr}${log}`)
-    return stdout
-  }
-
-  /** What an administrator types after he has loaded the addresses and keys. */
-  const administer = (server, commands) => {
-    return type(server, `. /etc/ringledger/admin.env\n${commands}`)
-  }
-
-  /** Copies a folder from one machine to another. */
-  function carry(from, path, to, target) {
-    const between = join(mkdtempSync(join(directory, 'carried-')), 'folder')
-    from.copyOut(path, between)
-    to.copyIn(between, target)
-    rmSync(between, { recursive: true })
-  }
-
-  /** As the page says: continue when nobody is down or behind. */
-  const well = (server) => {
-    const look = () =>
-      administer(server, 'mqadmin doctor').then((said) => WELL.test(said) || undefined)
-    return eventually(look, { what: 'that all is well', pauseMs: 500 })
-  }
+  after(() => operator.remove())
 
   const readAll = async (server) => {
     const said = await administer(server, 'mqadmin consumeMessage -t orders')
     return [...said.matchAll(/ (message-\d)$/gm)].map(([, body]) => body).sort()
   }
 
-  it('gets from the tarball to a first message with the commands of the page', async () => {
-    const [prepare, install, send, ...more] = commandsOf(PAGE, 'Install')
-    assert.deepEqual(more, [])
-    await type(desk, prepare)
-    for (const server of servers) {
-      carry(desk, `/sent/${server.address}`, server, '/root')
-      assert.match(await type(server, `${install.trim()} --dry-run`), /Nothing has changed/)
-      await type(server, '! id ringledger && test ! -e /opt/ringledger -a ! -e /etc/ringledger')
-      const said = await type(server, install)
-      assert.match(
-        said,
-        server === servers[2] ? /^Next: create users/m : /^Next: install .*13:10911/m,
-      )
-    }
-    assert.match(await type(servers[0], send.replace('-p hello', '-p message-1')), /SEND_OK/)
+  it('gets from the tarball to a checked failover with the commands of the page', async () => {
+    await operator.followPage((commands) => commands.replace('-p hello', '-p message-1'))
     assert.deepEqual(await readAll(servers[2]), ['message-1'])
-    await well(servers[1])
   })
 
   it('requires TLS on every port that other hosts reach, and a signature', async () => {
@@ -134,7 +71,7 @@ describe('three servers, by the page alone', { skip }, () => {
         const authority = port === 40911 ? 'peer-ca.pem' : 'ca.pem'
         await type(server, `${SERIAL}\nserial ${server.address} ${port} ${authority}`)
       }
-      const folders = '/etc/ringledger /opt/ringledger /root/cluster* /root/package'
+      const folders = '/etc/ringledger /opt/ringledger /root/package'
       const keys = await type(server, `find ${folders} -name '*.key' -printf '%m %f\\n'`)
       const expected = ['600 client.key', '600 peer.key', '600 server.key']
       assert.deepEqual(new Set(keys.trim().split('\n')), new Set(expected))
@@ -157,7 +94,7 @@ describe('three servers, by the page alone', { skip }, () => {
     for (const server of servers) {
       const before = await pids(server)
       carry(desk, '/root/cluster', server, '/root/cluster')
-      await type(server, commandsOf(PAGE, 'Install')[1])
+      await type(server, 'package/bin/ringledger install cluster')
       const look = async () => {
         const ports = ['9876 ca.pem', '10911 ca.pem', '40911 peer-ca.pem']
         const lines = ports.map((port) => `serial ${server.address} ${port}`)
@@ -260,9 +197,9 @@ describe('three servers, by the page alone', { skip }, () => {
     const [save, restore] = commandsOf(MAINTENANCE, 'Backup')
     await administer(servers[1], save)
     await administer(servers[0], 'mqadmin sendMessage -t orders -p message-2')
-    servers[1].copyOut('/root/backup', join(directory, 'backup'))
+    servers[1].copyOut('/root/backup', join(operator.directory, 'backup'))
     for (const server of servers) {
-      if (server !== servers[1]) server.copyIn(join(directory, 'backup'), '/root/backup')
+      if (server !== servers[1]) server.copyIn(join(operator.directory, 'backup'), '/root/backup')
       await administer(server, restore)
     }
     for (const server of servers) await type(server, 'systemctl start ringledger-broker')
@@ -304,6 +241,14 @@ describe('three servers, by the page alone', { skip }, () => {
     const [restart] = commandsOf(MAINTENANCE, 'Restart and upgrade')
     for (const server of servers.slice(0, 2)) await administer(server, restart)
     await well(servers[2])
+  })
+
+  it('keeps the data below /home, also through a link, if the settings say so', async () => {
+    const [server] = servers
+    await type(server, MOVE_HOME)
+    await well(server)
+    await administer(server, 'mqadmin updateKvConfig -s space -k key -v value')
+    await type(server, 'grep -q value /home/data/namesrv/kvConfig.json')
   })
 
   it('finds everything after all servers were off at once', async () => {

@@ -1,4 +1,5 @@
 /** Builds the programs of the client guides, examples/clients, in the cache of the test tools. */
+import assert from 'node:assert/strict'
 import { copyFileSync, readFileSync, writeFileSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
 import type { Program } from '../harness/client-driver.ts'
@@ -14,17 +15,44 @@ export const JAVA_EXAMPLES = [
   'spring-grpc',
 ] as const
 
-const CACHE = new ProgramCache('ringledger-test', 8 * 60_000)
+const ORDERED = ['received created', 'received paid', 'received shipped']
+const UNORDERED = ['hello', 'flaky', 'delayed', 'committed'].map((body) => `received ${body}`)
+export const CACHE: ProgramCache = new ProgramCache('ringledger-test', 8 * 60_000)
 const SMALL_JVM: readonly string[] = ['-Xmx192m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1']
 
 export function exampleDirectory(name: string): string {
   return join(ROOT, 'examples', 'clients', name)
 }
 
+/** The commands that prepare the cluster for a guide's program. */
+export function adminCommandsOf(guide: string): string[] {
+  return guide.match(/^bin\/mqadmin .*$/gm) ?? []
+}
+
+export function guideOf(name: string): string {
+  return readFileSync(join(ROOT, 'docs', 'develop', `${name}.md`), 'utf8')
+}
+
+/** 0: the part about RingLedger's own client. 1: that about Apache's. */
+export function nodeSectionOf(guide: string, at: 0 | 1): string {
+  return guide.split("## Apache's gRPC client")[at] ?? ''
+}
+
+/** Every program prints the same lines. `output` is shown if it has not. */
+export function assertAllReceived(lines: readonly string[], output: string): void {
+  const received = lines.filter((line) => line.startsWith('received '))
+  assert.deepEqual(received.toSorted(), [...ORDERED, ...UNORDERED].sort(), output)
+  assert.deepEqual(
+    received.filter((line) => ORDERED.includes(line)),
+    ORDERED,
+  )
+  assert.ok(lines.includes('failed flaky'), output)
+}
+
 /** `home` is where the client writes its logs. */
-export function javaExample(name: string, home: string): Program {
-  const directory = exampleDirectory(name)
-  return javaProgram(name, join(directory, 'pom.xml'), join(directory, 'Example.java'), home)
+export function javaExample(name: string, home: string, sources = exampleDirectory(name)): Program {
+  const pom = join(exampleDirectory(name), 'pom.xml')
+  return javaProgram(name, pom, join(sources, 'Example.java'), home)
 }
 
 /** Gives the Java guide or its program other topics and groups, and a delay that 4.x has. */
@@ -60,10 +88,11 @@ function javaProgram(name: string, pom: string, source: string, home: string): P
 }
 
 /** Runs a copy, because a module finds its packages only beside itself. */
-export function nodeExample(home: string): Program {
-  const [list, source] = ['package.json', 'main.js'].map((name) =>
-    join(exampleDirectory('nodejs'), name),
-  ) as [string, string]
+export function nodeExample(home: string, sources = exampleDirectory('nodejs')): Program {
+  const [list, source] = ['package.json', 'main.js'].map((name) => join(sources, name)) as [
+    string,
+    string,
+  ]
   const directory = CACHE.once('example-nodejs', [list, source], (made) => {
     copyFileSync(list, join(made, 'package.json'))
     copyFileSync(source, join(made, 'main.js'))
@@ -72,6 +101,6 @@ export function nodeExample(home: string): Program {
   return { command: process.execPath, args: [join(directory, 'main.js')], env: { HOME: home } }
 }
 
-export function goExample(): Program {
-  return { command: goProgram(exampleDirectory('go'), ['go.mod', 'go.sum', 'main.go']), args: [] }
+export function goExample(sources = exampleDirectory('go')): Program {
+  return { command: goProgram(sources, ['go.mod', 'go.sum', 'main.go']), args: [] }
 }

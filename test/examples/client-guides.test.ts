@@ -6,19 +6,20 @@ import { describe, test } from 'node:test'
 import { STEADY_LEADER, useCluster } from '../harness/cluster.ts'
 import { OwnProcess } from '../harness/line-process.ts'
 import { missingTools } from '../support/external-tools.ts'
-import { ROOT, runCommand } from '../support/run-command.ts'
+import { runCommand } from '../support/run-command.ts'
 import {
+  adminCommandsOf,
+  assertAllReceived,
   exampleDirectory,
   forJava4,
   goExample,
+  guideOf,
   JAVA_EXAMPLES,
   java4Example,
   javaExample,
   nodeExample,
+  nodeSectionOf,
 } from './client-examples.ts'
-
-const ORDERED = ['received created', 'received paid', 'received shipped']
-const UNORDERED = ['hello', 'flaky', 'delayed', 'committed'].map((body) => `received ${body}`)
 
 const cluster = useCluster({
   nodes: 1,
@@ -32,7 +33,7 @@ const cluster = useCluster({
 })
 
 async function runAdminCommands(guide, env) {
-  for (const [command] of guide.matchAll(/^bin\/mqadmin .*$/gm)) {
+  for (const command of adminCommandsOf(guide)) {
     const { code, stdout, stderr } = await runCommand('sh', ['-c', command], { env })
     assert.equal(code, 0, `${command}: ${stdout}${stderr}`)
   }
@@ -42,8 +43,7 @@ async function checkGuide(context, name, program, adapt = (guide) => guide) {
   const { nameServer, directory } = cluster()
   const endpoint = cluster().addressOf('n0')
   const env = { ...process.env, NAMESRV_ADDR: nameServer, ROCKETMQ_ENDPOINTS: endpoint }
-  const guide = readFileSync(join(ROOT, 'docs', 'develop', `${name}.md`), 'utf8')
-  await runAdminCommands(adapt(guide), env)
+  await runAdminCommands(adapt(guideOf(name)), env)
 
   const lines = []
   const logPath = join(directory, 'logs', `${context.name}.log`)
@@ -59,13 +59,7 @@ async function checkGuide(context, name, program, adapt = (guide) => guide) {
 
   const output = `${lines.join('\n')}\n${readFileSync(logPath, 'utf8')}`
   assert.equal(example.exitCode, 0, output)
-  const received = lines.filter((line) => line.startsWith('received '))
-  assert.deepEqual(received.toSorted(), [...ORDERED, ...UNORDERED].sort(), output)
-  assert.deepEqual(
-    received.filter((line) => ORDERED.includes(line)),
-    ORDERED,
-  )
-  assert.ok(lines.includes('failed flaky'), output)
+  assertAllReceived(lines, output)
 }
 
 // Each program mostly waits for its delayed message and its retry.
@@ -78,7 +72,7 @@ describe('ordered, delayed, committed and retried messages arrive', { concurrenc
   test('java guide with the client 4.5.2', { skip: missingTools('java', 'mvn') }, (context) =>
     checkGuide(context, 'java', java4Example(cluster().directory), forJava4),
   )
-  const sectionOf = (at) => (guide) => guide.split("## Apache's gRPC client")[at]
+  const sectionOf = (at) => (guide) => nodeSectionOf(guide, at)
   test('nodejs guide', (context) => {
     const program = { command: process.execPath, args: ['messaging.js'] }
     return checkGuide(context, 'nodejs', program, sectionOf(0))
