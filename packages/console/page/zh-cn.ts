@@ -136,6 +136,7 @@ export const CHINESE = {
   'Dead letters: those of {count} that match.': '死信消息：{count} 条中的匹配项。',
   'Dead letters: {count}.': '死信消息：{count} 条。',
   'Dead since': '进入死信队列时间',
+  Reason: '失败原因',
   Decision: '决策',
   'default policy': '默认策略',
   'degraded: {cause}': '已降级：{cause}',

@@ -16,6 +16,7 @@ import type { MessageExcerpt } from './messages-view.ts'
 interface Letter extends MessageExcerpt {
   readonly broker: string
   readonly originTopic?: string
+  readonly reason?: string
 }
 
 /** The response of `deadLetterList`. */
@@ -118,7 +119,7 @@ interface LettersProps extends Listing {
   done(outcome: string): void
 }
 
-const COLUMNS: Column[] = ['', 'Body', 'Topic', 'Tag', 'Keys', 'Dead since', 'Broker']
+const COLUMNS: Column[] = ['', 'Body', 'Topic', 'Tag', 'Keys', 'Dead since', 'Broker', 'Reason']
 
 function Letters(props: LettersProps): ComponentChild {
   const { letters, pending, rest, isReadOnly } = props
@@ -139,6 +140,7 @@ function Letters(props: LettersProps): ComponentChild {
       letter.keys?.slice(0, 40),
       time(letter.storeTimestamp),
       letter.broker,
+      letter.reason,
     ]
   })
   const scope = scopeOf(props, selected)

@@ -1,6 +1,6 @@
 /** Exit codes of mqadmin, and errors with a hint about what to do. */
 
-import { ResponseCode } from '@ringledger/protocol'
+import { isUnknownCaller, ResponseCode } from '@ringledger/protocol'
 
 export const ExitCode = { OK: 0, FAILURE: 1, USAGE: 64 } as const
 
@@ -52,10 +52,6 @@ function isFromFollower(reason: string): boolean {
   return reason.startsWith('not on a slave broker')
 }
 
-/** The remarks with which RocketMQ 5 and 4 report an authentication failure. */
-const UNKNOWN_CALLER =
-  /username cannot be null|is not found|is disabled|not signed|signature failed|No accessKey|No acl config/i
-
 /** A server rejected the request. `code` is RocketMQ's response code. */
 export class RejectedError extends AdminError {
   readonly code: number
@@ -78,7 +74,7 @@ export class RejectedError extends AdminError {
 
   /** Authentication failed: the keys are missing or wrong. */
   get isUnknownCaller(): boolean {
-    return this.isAccessDenied && UNKNOWN_CALLER.test(this.reason)
+    return this.isAccessDenied && isUnknownCaller(this.reason)
   }
 }
 

@@ -31,6 +31,8 @@ export interface DeadLetter extends MessageFacts {
   readonly broker: string
   /** The topic to which the message was sent. */
   readonly originTopic: string | undefined
+  /** Why its last attempt has failed, if its consumer has said so. */
+  readonly reason: string | undefined
 }
 
 export interface LetterFilter {
@@ -119,7 +121,8 @@ export class DeadLetterQueue {
       if (next > from && next < to) rest.unshift({ ...range, from: next })
       else if (next !== to) throw new AdminError(`${broker} sent an invalid offset: ${next}`)
       const letters = readMessages(body).map((message) => {
-        return { ...message, broker, originTopic: originOf(message, this.#group) }
+        const reason = message.properties[PropertyName.FAILURE_REASON]
+        return { ...message, broker, originTopic: originOf(message, this.#group), reason }
       })
       yield { letters, rest: [...rest] }
     }

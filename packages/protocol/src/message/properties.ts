@@ -52,6 +52,8 @@ export const PropertyName = {
   FIRST_STORE_TIME: '__FIRST_STORE_TIME',
   /** In a moved dead letter: the consumer groups that have consumed it, each between commas. */
   CONSUMED_BY: '__CONSUMED_BY',
+  /** In a dead letter: what its consumer has reported of the last attempt. */
+  FAILURE_REASON: '__FAILURE_REASON',
   /** The id with which an SQS client has sent it. The id is one of its keys too. */
   DEDUPLICATION_ID: '__SQS_DEDUPLICATION_ID',
   SHARDING_KEY: '__SHARDINGKEY',

@@ -74,6 +74,8 @@ export interface SubscriptionGroupConfig {
  * exist, and its first consumer would create it with this configuration.
  */
 export const NEW_GROUP_FIELD = 'newGroup'
+/** Another: an ordered message that a consumer gives back with `suspend` uses no attempt. */
+export const ORDERED_SUSPEND_FIELD = 'suspendsOrdered'
 
 export function defaultSubscriptionGroupConfig(groupName: string): SubscriptionGroupConfig {
   return {

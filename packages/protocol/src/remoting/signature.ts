@@ -88,3 +88,12 @@ export function signed<Request extends Omit<CommandInit, 'opaque'>>(
   ext[SIGNATURE_FIELD] = signatureOf(credentials.secretKey, { ext, body, version })
   return { ...request, ext }
 }
+
+/** The remarks with which RocketMQ 5 and 4 report an authentication failure. */
+const UNKNOWN_CALLER =
+  /username cannot be null|is not found|is disabled|not signed|signature failed|No accessKey|No acl config/i
+
+/** For a rejection with the code of a missing permission: the keys are missing or wrong. */
+export function isUnknownCaller(remark: string): boolean {
+  return UNKNOWN_CALLER.test(remark)
+}

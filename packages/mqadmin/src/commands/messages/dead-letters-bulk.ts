@@ -113,9 +113,11 @@ function spanOf(letters: readonly DeadLetter[]): LetterRange[] {
 }
 
 function letterTable(letters: readonly DeadLetter[]): Section {
+  const hasReasons = letters.some(({ reason }) => reason !== undefined)
+  const titles = ['Message ID', 'Topic', 'Tags', 'Keys', 'Dead since', 'Broker', 'Body']
   return {
     kind: 'table',
-    columns: columns('Message ID', 'Topic', 'Tags', 'Keys', 'Dead since', 'Broker', 'Body'),
+    columns: columns(...titles, ...(hasReasons ? ['Reason'] : [])),
     rows: letters.map((letter) => [
       letter.messageId,
       letter.originTopic,
@@ -124,6 +126,7 @@ function letterTable(letters: readonly DeadLetter[]): Section {
       formatTime(letter.storeTimestamp),
       letter.broker,
       letter.body?.replace(/\s+/g, ' ').slice(0, 60) ?? `(${letter.bodyBytes} bytes)`,
+      ...(hasReasons ? [letter.reason?.slice(0, 100)] : []),
     ]),
     empty: 'no dead letter matches',
   }

@@ -68,7 +68,7 @@ const ROUTE = [
 ]
 
 /** They hold only in its own queue. */
-const OF_MOVED_LETTER = [Name.FIRST_STORE_TIME, Name.CONSUMED_BY]
+const OF_DEAD_LETTER = [Name.FIRST_STORE_TIME, Name.CONSUMED_BY, Name.FAILURE_REASON]
 
 const ATTEMPTS = [
   ...[Name.RECONSUME_TIME, Name.MAX_RECONSUME_TIMES],
@@ -170,7 +170,7 @@ function unstampedCopy(original: MessageView, target: RetryTarget, rule: Rule): 
   copy.sysFlag &= ~rule.clearedFlags
   copy.reconsumeTimes = rule.attempts(original)
   for (const name of rule.dropped) copy.properties.delete(name)
-  for (const name of OF_MOVED_LETTER) copy.properties.delete(name)
+  for (const name of OF_DEAD_LETTER) copy.properties.delete(name)
   return copy
 }
 

@@ -9,6 +9,7 @@ import {
   type JsonObject,
   jsonBody,
   NEW_GROUP_FIELD,
+  ORDERED_SUSPEND_FIELD,
   RequestCode,
   ResponseCode,
   requireExt,
@@ -206,8 +207,11 @@ export const handleConsumerGroupConfig: Handler<'subscriptionGroups'> = ({ ext }
       `No group in this broker. group: ${group}`,
     )
   }
-  const response = { code: ResponseCode.SUCCESS, body: jsonBody(asPermanent(config)) }
-  return known === undefined ? { ...response, ext: { [NEW_GROUP_FIELD]: 'true' } } : response
+  return {
+    code: ResponseCode.SUCCESS,
+    ext: { [ORDERED_SUSPEND_FIELD]: 'true', ...(!known && { [NEW_GROUP_FIELD]: 'true' }) },
+    body: jsonBody(asPermanent(config)),
+  }
 }
 
 export const handleAllConsumerGroups: SlicedHandler<'store' | 'subscriptionGroups'> = function* (

@@ -222,6 +222,7 @@ export class AckRequests {
     const messages = { topic, group, queueId, offsets: [offset], popTimeMs, invisibleMs, former }
     const checkpoint = new Checkpoint(messages, this.#context.clock.monotonicMs())
     checkpoint.isSuspended = isSuspended
+    checkpoint.hasFailed = change.hasFailed === true
     checkpoint.isRenewed = change.renewedMs !== undefined
     // Not in the record, because any other invisible time there means the consumer's own change.
     checkpoint.deadlineMs -= invisibleMs - hiddenMsOf(change)

@@ -21,7 +21,12 @@ import { afterReads } from '../../common/context/after-reads.ts'
 import { failureResponse } from '../../common/context/failures.ts'
 import { RequestError, type Response, SUCCESS, type Ticket } from '../../common/context/request.ts'
 import { hasId } from '../../common/messages/message-id.ts'
-import { appendFailure, encodeCopy, routeDelayed } from '../../common/messages/put-message.ts'
+import {
+  appendFailure,
+  encodeCopy,
+  routeDelayed,
+  tryEncodeCopy,
+} from '../../common/messages/put-message.ts'
 import { readKeptMessage } from '../../common/messages/read-message.ts'
 import { isOfEarlierTopic } from '../../common/messages/real-queue.ts'
 import { withTopic } from '../../common/messages/with-topic.ts'
@@ -40,6 +45,7 @@ import type { ConsumingContext, Handler, Needs } from '../context.ts'
 
 /** Delay level of the first retry; each further one waits a level longer. */
 const FIRST_RETRY_LEVEL = 3
+const MAX_REASON_LENGTH = 500
 const NO_BODY = Buffer.alloc(0)
 
 export interface SendBack {
@@ -57,12 +63,15 @@ export interface SendBack {
    * broker, and it would block its ordered queue.
    */
   readonly isPopped?: boolean
+  /** An extension of RingLedger: why the last attempt has failed. */
+  readonly failure?: string | undefined
 }
 
 export const handleSendBack: Handler = ({ ext, ticket, version }, context) => {
   const back = {
     offset: extLong(ext, 'offset'),
     messageId: ext.originMsgId,
+    failure: ext.reason,
     group: requireExt(ext, 'group'),
     delayLevel: extInt(ext, 'delayLevel'),
     maxRetries: version < RocketMqVersion.V3_4_9 ? -1 : extInt(ext, 'maxReconsumeTimes', -1),
@@ -93,7 +102,7 @@ function discard(group: string, bytes: Buffer | undefined, context: ConsumingCon
 }
 
 function sendBackRead(
-  { offset, messageId, group, delayLevel: wantedLevel, maxRetries, isPopped }: SendBack,
+  { offset, messageId, group, delayLevel: wantedLevel, maxRetries, isPopped, failure }: SendBack,
   bytes: Buffer | undefined,
   ticket: Ticket,
   context: ConsumingContext,
@@ -149,6 +158,7 @@ function sendBackRead(
     : pullTarget(group, source, Math.floor(context.random() * queueCount))
   const reason = dead ? 'sentBackDead' : 'sentBack'
   const message = retryCopy(original, target, { reason, failedTopic, delayLevel: dead ? 0 : level })
+  if (dead && failure) addFailure(message, failure, context)
   withTopic(newTopicOf(target, queueCount), original.totalSize, context, {
     ticket,
     // The copy has its own bytes.
@@ -158,6 +168,18 @@ function sendBackRead(
     proceed: () => append(message, ticket, `${failedTopic}@${group}`, dead, context),
   })
   return undefined
+}
+
+/** A dead letter without room for it is stored all the same. */
+function addFailure(letter: MessageCopy, failure: string, context: Needs<'storeHost'>): void {
+  const text = failure
+    .slice(0, MAX_REASON_LENGTH)
+    .toWellFormed()
+    .replace(/\p{Cc}/gu, ' ')
+  letter.properties.set(PropertyName.FAILURE_REASON, text)
+  if (tryEncodeCopy(context, letter) === undefined) {
+    letter.properties.delete(PropertyName.FAILURE_REASON)
+  }
 }
 
 /** Clients then try to send the message to another broker. */

@@ -11,7 +11,7 @@ export interface OpenDelivery {
   readonly offset: number
   /** Monotonic time from which it is delivered again. */
   readonly visibleAtMs: number
-  /** A push consumer is `processing` it or has `failed`. Of other consumers, neither is known. */
+  /** A push consumer is `processing` it or has `failed`. Others may report a failure. */
   readonly state: 'processing' | 'failed' | 'invisible'
 }
 
@@ -38,7 +38,8 @@ function deliveryOf(
   const visibleAtMs = order === undefined ? checkpoint.deadlineMs : visibleAtMsOf(order, bit)
   const { consumeType = 'CONSUME_ACTIVELY' } = consumers.registered(queue.group) ?? {}
   if (consumeType === 'CONSUME_ACTIVELY') {
-    return { checkpoint, offset, visibleAtMs, state: 'invisible' }
+    const hasFailed = checkpoint.hasFailed || ((order?.failedMask ?? 0) & bit) !== 0
+    return { checkpoint, offset, visibleAtMs, state: hasFailed ? 'failed' : 'invisible' }
   }
   // A push consumer changes an invisibility timeout only to have the message delivered again.
   const wasChanged =

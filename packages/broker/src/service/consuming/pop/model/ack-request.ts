@@ -55,6 +55,8 @@ export interface TimeChange {
   readonly invisibleMs: number
   /** The client postpones the message without having tried to consume it. */
   readonly isSuspended: boolean
+  /** An extension of RingLedger: the change is no request for more time, but for a retry. */
+  readonly hasFailed?: boolean | undefined
   /**
    * Only for renewals that the broker makes on a consumer's behalf: the invisible time that they
    * set. A message whose time the consumer has changed since is not renewed.
@@ -171,7 +173,8 @@ function setBits(bytes: Buffer): number[] {
 
 export function readTimeChange({ ext }: BrokerRequest): TimeChange {
   const invisibleMs = checkInvisibleTime(extLong(ext, 'invisibleTime'), 0)
-  return { invisibleMs, isSuspended: extBool(ext, 'suspend', false) }
+  const hasFailed = extBool(ext, 'failed', false)
+  return { invisibleMs, isSuspended: extBool(ext, 'suspend', false), hasFailed }
 }
 
 /**

@@ -72,6 +72,10 @@ export interface OrderState {
   readonly timeoutCounts?: readonly number[] | undefined
   /** The messages whose invisible time the consumer has changed itself. */
   readonly changedMask?: number | undefined
+  /** Those of them that it has given back untried, so that this pop is no attempt. */
+  readonly returnedMask?: number | undefined
+  /** Those of them whose attempt it has reported as failed. */
+  readonly failedMask?: number | undefined
   /** The message is a suspect, and was delivered alone. */
   readonly isAlone?: boolean | undefined
   /**
@@ -142,6 +146,8 @@ export class Checkpoint implements Deadlined {
   writtenOrder: OrderState | undefined
   /** The client postponed the message, so its redelivery does not count as an attempt. */
   isSuspended = false
+  /** The client has said that it changed the invisible time after a failure. Only in memory. */
+  hasFailed = false
   /** It was the broker that changed the invisible time, and not the consumer. */
   isRenewed = false
   /** The messages that this leader has delivered as suspects. */

@@ -25,10 +25,10 @@ export function repeatsAttempt({ order }: Checkpoint, attemptId: string | undefi
 
 /**
  * The messages that await a retry. A push consumer changes an invisible time only after a failure,
- * whereas a simple consumer may need more time.
+ * whereas others may need more time, and so have to say it.
  */
 export function failedMaskOf({ order }: Checkpoint): number {
-  return order?.pushConsumer === undefined ? 0 : (order.changedMask ?? 0)
+  return (order?.pushConsumer === undefined ? order?.failedMask : order.changedMask) ?? 0
 }
 
 export function deliveryStateOf(delivery: Checkpoint, bit: number, nowMs: number): DeliveryState {
@@ -43,6 +43,7 @@ export function countsAsAttempt(
   attemptId: string | undefined,
 ): boolean {
   if (((last.order?.carriedMask ?? 0) & bit) !== 0) return true
+  if (((last.order?.returnedMask ?? 0) & bit) !== 0) return false
   return !repeatsAttempt(last, attemptId) && !last.order?.isSuspended
 }
 

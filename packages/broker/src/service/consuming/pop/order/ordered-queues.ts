@@ -213,28 +213,33 @@ export class OrderedQueues implements OrderedRecords {
     delivery: Checkpoint,
     offset: number,
     untilMs: number,
-    { isSuspended, renewedMs, holder }: TimeChange,
+    { isSuspended, hasFailed, renewedMs, holder }: TimeChange,
     onWritten: OnWritten,
   ): void {
     // Several changes may be in flight.
     const last = delivery.writtenOrder as OrderState
     const bit = delivery.bitOf(offset)
     if (renewedMs === undefined) delivery.release(bit)
-    // In other queues RocketMQ ignores a client's suspend flag. The broker's own means that the
-    // client has missed the response.
+    // The broker's own suspend flag means that the client has missed the response. Like a client's
+    // in a lite topic, it is for all messages of the pop.
     if (isSuspended && (renewedMs !== undefined || isLiteQueue(delivery.queue.topic))) {
       const visibleAtMs = last.visibleAtMs.map(() => untilMs)
       delivery.writtenOrder = { ...last, visibleAtMs, isSuspended }
       delivery.withdraw()
     } else {
       // No retry follows, so the key need not wait: the next receive writes the dead letter.
-      const isFinal = renewedMs === undefined && this.#isLastPush(delivery, bit)
+      const isFinal = renewedMs === undefined && !isSuspended && this.#isLastPush(delivery, bit)
       const dueMs = isFinal ? this.#context.clock.monotonicMs() : untilMs
       const visibleAtMs = last.visibleAtMs.with(lowestIndex(bit), dueMs)
-      const changedMask = ((last.changedMask ?? 0) | (renewedMs === undefined ? bit : 0)) >>> 0
+      const changed = (): OrderState => ({
+        ...last,
+        visibleAtMs,
+        changedMask: withBit(last.changedMask, bit, true),
+        returnedMask: withBit(last.returnedMask, bit, isSuspended),
+        failedMask: withBit(last.failedMask, bit, hasFailed === true),
+      })
       // A consumer that postpones one message keeps the others.
-      const next = renewedMs === undefined ? last : { ...last, holder }
-      delivery.writtenOrder = { ...next, visibleAtMs, changedMask }
+      delivery.writtenOrder = renewedMs === undefined ? changed() : { ...last, holder, visibleAtMs }
     }
     this.#log.rewrite(delivery, onWritten)
   }
@@ -293,4 +298,8 @@ export class OrderedQueues implements OrderedRecords {
       window.setBlocked?.(head, true)
     }
   }
+}
+
+function withBit(mask: number | undefined, bit: number, isSet: boolean): number {
+  return (isSet ? (mask ?? 0) | bit : (mask ?? 0) & ~bit) >>> 0
 }
