@@ -1,6 +1,7 @@
 /** The messaging client on RingLedger: the common suite, and what only this broker has. */
 import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
+import { RetryAfter } from '@ringledger/messaging'
 import { type Broker, startBroker } from '../../packages/cli/src/dev/index.ts'
 import { range, Site, take, USER_SETTINGS } from './site.ts'
 import { messagingSuite, renewals } from './suite.ts'
@@ -25,6 +26,30 @@ after(() => broker.close())
 describe('on RingLedger', { concurrency: true }, () => {
   messagingSuite(site)
   renewals(site, 'in key order', KEY_ORDER)
+
+  test('an ordered consumer takes nothing from an unordered consumer group', async (t) => {
+    const group = await site.create()
+    const topic = (await site.connect(t)).client.topic(group, { valueEncoding: 'json' })
+    await topic.send(1)
+    const consumer = topic.consume({ group, order: 'key' }, assert.fail)
+    const expected = { code: 'BAD_CONFIG', message: /updateSubGroup -g shop\d+ -o true/ }
+    await Promise.all([consumer.ready, consumer.closed].map((one) => assert.rejects(one, expected)))
+    assert.equal((await take(topic, { group }, 1))[0].attempt, 1)
+  })
+
+  test('a consumer that starts at the end gets all that is sent once it is ready', async (t) => {
+    const name = await site.create()
+    const topic = (await site.connect(t)).client.topic(name, { valueEncoding: 'json' })
+    const consumer = topic.receive({ group: `${name}-new`, from: 'last' })
+    await consumer.ready
+    await Promise.all(range(8).map((n) => topic.send(n, { orderKey: `${n}` })))
+    const seen = []
+    for await (const { value, ack } of consumer) {
+      await ack()
+      if (seen.push(value) === 8) break
+    }
+    assert.deepEqual(seen.sort(), range(8))
+  })
 
   test('store.once drops a repeated id', async (t) => {
     const group = await site.create({ attributes: '+store.once=true' })
@@ -64,3 +89,23 @@ describe('on RingLedger', { concurrency: true }, () => {
     )
   })
 })
+
+// After the others, because it moves the broker's time.
+for (const config of [{}, { consumeMessageOrderly: true }, KEY_ORDER]) {
+  test(`a test advances the retries of a consumer with ${JSON.stringify(config)}`, async (t) => {
+    const groupRetryPolicy = { type: 'CUSTOMIZED', customizedRetryPolicy: { next: [600_000] } }
+    const group = await site.create({ group: { ...config, groupRetryPolicy, retryMaxTimes: 2 } })
+    const topic = (await site.connect(t)).client.topic(group, { valueEncoding: 'json' })
+    await topic.sendAll([1, 2], { orderKey: 'a' })
+    const calls = []
+    await topic.consume({ group }, ({ value, attempt, isLastAttempt }) => {
+      if (value === 2) return
+      if (calls.push(`${attempt} ${isLastAttempt}`) === 2) throw new RetryAfter(3_600_000)
+      throw new Error('550 no such mailbox')
+    }).ready
+    await broker.waitUntilConsumed(group, { retries: 'ignore' })
+    assert.deepEqual(calls, ['1 false'])
+    await broker.waitUntilConsumed(group, { retries: 'advance' })
+    assert.deepEqual(calls, ['1 false', '2 false', '2 false', '3 true'])
+  })
+}

@@ -34,14 +34,15 @@ export class Site {
     return { nameServers: this.nameServer, credentials: SHOP, tls, sendTimeoutMs: 60_000 }
   }
 
-  async createUser(): Promise<void> {
+  /** Apache's broker also needs `Get` on a consumer group. */
+  async createUser(onGroups = ['Sub', 'Get']): Promise<void> {
     const { accessKey: username, secretKey: password } = SHOP
     const user = { username, password, userType: 'Normal' }
     await this.admin(RequestCode.AUTH_CREATE_USER, { username }, user)
     const entries = [
       { resource: 'Topic:shop*', actions: ['Pub', 'Sub'] },
       { resource: 'Topic:%DLQ%shop*', actions: ['Sub'] },
-      { resource: 'Group:shop*', actions: ['Sub', 'Get'] },
+      { resource: 'Group:shop*', actions: onGroups },
     ].map((entry) => ({ ...entry, decision: 'Allow' }))
     const subject = `User:${username}`
     const acl = { subject, policies: [{ policyType: 'Custom', entries }] }

@@ -43,10 +43,11 @@ function sends(site: Site): void {
     const twice = bodies.flatMap((body) => [body, body])
     receipts.push(...(await Promise.all(twice.map((body) => topic.send(body, options)))))
     const messages = await take(topic, { group }, 12)
+    const first = { attempt: 1, isLastAttempt: false }
     for (const [at, body] of [...bodies, ...twice].entries()) {
       const { sentAtMs, ...message } = messages.find(({ id }) => id === receipts[at].id)
       const { id } = receipts[at]
-      assert.deepEqual(message, { id, value: body, orderKey: undefined, attempt: 1, ...options })
+      assert.deepEqual(message, { id, value: body, orderKey: undefined, ...first, ...options })
       assert.ok(sentAtMs > 0)
     }
     assert.equal(new Set(receipts.map((one) => `${one.queueId} ${one.queueOffset}`)).size, 12)
@@ -93,6 +94,7 @@ function retries(site: Site): void {
     })
     const dlq = client.topic(`%DLQ%${group}`, { valueEncoding: 'utf8' })
     const dead = await eventually(() => take(dlq, { group: `${group}-dead` }, 2), { what: 'DLQ' })
+    assert.ok(dead.every(({ attempt }) => attempt === 1))
     assert.deepEqual(values(dead).sort(), ['"bad"', '{'])
     await eventually(async () => attempts.length === 6 || undefined, { what: 'the retries' })
     assert.deepEqual(attempts.sort(), ['bad 1', 'bad 2', 'bad 3', 'flaky 1', 'flaky 2', 'good 1'])
@@ -280,7 +282,8 @@ function wrongUse(site: Site): void {
       const { client } = await site.connect(t, { credentials })
       const topic = client.topic(name, JSON_VALUES)
       await assert.rejects(topic.send(1), { code: 'NO_PERMISSION', mayStillCommit: false })
-      await assert.rejects(take(topic, { group: name }, 1), { code: 'NO_PERMISSION' })
+      const isOfKeys = ({ code, message }) => code === 'NO_PERMISSION' && !/needs Sub/.test(message)
+      await assert.rejects(take(topic, { group: name }, 1), isOfKeys)
     }
     const untrusted = connect({ ...site.options, tls: true })
     await assert.rejects(untrusted, { code: 'BAD_CONFIG', message: /certificate/ })

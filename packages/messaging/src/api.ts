@@ -17,13 +17,17 @@ export interface ClientOptions {
 
 export interface Client extends AsyncDisposable {
   topic(name: string, options: TopicOptions<string> & { valueEncoding: 'utf8' }): Topic<string>
-  topic<Value = Buffer>(name: string, options?: TopicOptions<Value>): Topic<Value>
+  topic<Value = unknown>(
+    name: string,
+    options: TopicOptions<Value> & { valueEncoding: 'json' | ValueCodec<Value> },
+  ): Topic<Value>
+  topic(name: string, options?: TopicOptions<Buffer> & { valueEncoding?: undefined }): Topic<Buffer>
   /** Closes the consumers, and then waits for transactions and sends. */
   close(options?: CloseOptions): Promise<void>
 }
 
 export interface CloseOptions {
-  /** Handlers that still run after this time fail, and their `signal` fires. Default: 30,000. */
+  /** Then the messages of running handlers are given back, and `signal` fires. Default: 30,000. */
   readonly timeoutMs?: number | undefined
 }
 
@@ -68,6 +72,11 @@ export interface Topic<Value> {
   ): Promise<Result>
   /** Returning from the handler acknowledges the message, and throwing retries it. */
   consume(options: ConsumeOptions, handler: (message: Delivery<Value>) => unknown): Consumer
+  /** The same for several messages per call, which succeed or fail together. */
+  consumeBatches(
+    options: BatchOptions,
+    handler: (messages: readonly Delivery<Value>[]) => unknown,
+  ): Consumer
   /** Leaving the loop closes the consumer, and retries the messages that are not acknowledged. */
   receive(options: ConsumeOptions): Consumer & AsyncIterable<Received<Value>>
 }
@@ -102,6 +111,10 @@ export interface ConsumeOptions {
   readonly group: string
   /** How many messages are handled at once. Default: 16. */
   readonly concurrency?: number | undefined
+  /** How many more it may hold, so that none has to be waited for. Default: `concurrency`. */
+  readonly prefetch?: number | undefined
+  /** The consumer takes no message unless the consumer group keeps at least this order. */
+  readonly order?: 'key' | 'queue' | undefined
   /** Only messages with one of these tags. */
   readonly tags?: readonly string[] | undefined
   /** Only messages whose properties pass this SQL92 filter. */
@@ -114,11 +127,22 @@ export interface ConsumeOptions {
   readonly timeoutMs?: number | undefined
 }
 
+/** `concurrency` and `prefetch` count calls of the handler, and are 1 by default. */
+export interface BatchOptions extends ConsumeOptions {
+  /** The most messages in one call. It does not wait for so many. */
+  readonly batchSize: number
+}
+
 export interface Consumer extends AsyncDisposable {
+  /** Resolves when the consumer group gets all messages that are sent from then on. */
+  readonly ready: Promise<void>
   /** Resolves after `close`. Rejects if the consumer cannot start, as for an unknown topic. */
   readonly closed: Promise<void>
   /** Waits for the handlers, and returns the messages that have not started. */
   close(options?: CloseOptions): Promise<void>
+  /** Running handlers continue, and the other messages go to other consumers. */
+  pause(): void
+  resume(): void
 }
 
 export interface Message<Value> {
@@ -136,6 +160,8 @@ export interface Message<Value> {
 export interface Delivery<Value> extends Message<Value> {
   /** Starts at 1. */
   readonly attempt: number
+  /** After a failure, it becomes a dead letter. */
+  readonly isLastAttempt: boolean
   /** Fires when the consumer gives the message up, so that another may get it. */
   readonly signal: AbortSignal
 }
@@ -143,8 +169,13 @@ export interface Delivery<Value> extends Message<Value> {
 export interface Received<Value> extends Delivery<Value> {
   /** Resolves when the broker has confirmed it. Need not be awaited, like `retry`. */
   ack(): Promise<void>
-  /** Default: the consumer group's delay. After the last attempt it writes a dead letter. */
+  /**
+   * Default: the consumer group's delay; at most 3 days. After the last attempt it writes a dead
+   * letter.
+   */
   retry(options?: { readonly delayMs?: number | undefined }): Promise<void>
+  /** Has the effect of a handler that throws this error. */
+  fail(error: unknown): Promise<void>
 }
 
 /** Later releases may add codes. */
@@ -170,6 +201,11 @@ export class MessagingError extends Error {
   readonly mayStillCommit: boolean
   /** Of the remoting protocol, if a server has rejected the request. */
   readonly responseCode: number | undefined
+  /** These four are set if it is about a delivered message. */
+  declare readonly topic?: string
+  declare readonly group?: string
+  declare readonly messageId?: string
+  declare readonly attempt?: number
 
   constructor(
     code: MessagingErrorCode,

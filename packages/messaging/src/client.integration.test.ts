@@ -6,7 +6,7 @@ import { describe, test } from 'node:test'
 import { deflateSync } from 'node:zlib'
 import { MessageSysFlag, RequestCode, ResponseCode } from '@ringledger/protocol'
 import { FakeCluster } from './cluster-fake.ts'
-import { connect, MessagingError } from './index.ts'
+import { connect, MessagingError, RetryAfter } from './index.ts'
 
 const range = (count) => Array.from({ length: count }, (_, at) => at)
 const isSend = ({ ext }) => ext.b !== undefined
@@ -142,6 +142,13 @@ describe('sending', { concurrency: true }, () => {
     assert.equal(cluster.log.length, 50)
   })
 
+  test('sendAll outlasts the timeout while its queue moves', async (t) => {
+    const { topic, cluster, group } = await open(t, { sendTimeoutMs: 2_000 })
+    group.fault = () => void Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 25)
+    await topic.sendAll(range(100), (n) => ({ orderKey: 'a', id: `row-${n}` }))
+    assert.deepEqual(bodies(cluster), range(100))
+  })
+
   test('neither sendAll nor callers of ready make a send fail', async (t) => {
     const { client, cluster } = await open(t)
     const [topic, body] = [client.topic('t'), Buffer.alloc(2 ** 20)]
@@ -216,6 +223,129 @@ describe('consuming', { concurrency: true }, () => {
     const signal = await promise
     await consumer.close({ timeoutMs: 1 })
     assert.deepEqual([signal.reason.code, cluster.log[0].isAcknowledged], ['CLOSED', false])
+  })
+
+  for (const closer of ['consumer', 'client']) {
+    test(`handlers that await the close of their ${closer} succeed`, async (t) => {
+      const { topic, cluster, client, errors } = await open(t)
+      await topic.sendAll([1, 2], { orderKey: 'a' })
+      const both = Promise.withResolvers()
+      const consumer = topic.consume({ group: 'g' }, async ({ value }) => {
+        await (value === 1 ? both.promise : both.resolve())
+        await { consumer, client }[closer].close()
+      })
+      await consumer.closed
+      assert.ok(cluster.log.every(({ isAcknowledged }) => isAcknowledged))
+      assert.deepEqual(errors, [])
+    })
+  }
+
+  test('acknowledgements leave between handlers that compute', async (t) => {
+    const { topic, cluster } = await open(t)
+    await topic.sendAll(range(24), { orderKey: 'a' })
+    const unacknowledged = []
+    topic.consume({ group: 'g', concurrency: 24 }, () => {
+      unacknowledged.push(cluster.log.filter(({ isAcknowledged }) => !isAcknowledged).length)
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 25)
+    })
+    await drained(cluster)
+    assert.ok(unacknowledged.at(-1) < 24, `${unacknowledged}`)
+  })
+
+  test('a message whose time ran out while the process stood still does not start', async (t) => {
+    const { topic, cluster, group } = await open(t)
+    await topic.send(1)
+    group.fault = (request) => {
+      if (request.code !== RequestCode.POP_MESSAGE || cluster.popTime > 0) return undefined
+      const response = group.serve(request)
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1_050)
+      return response
+    }
+    for await (const { attempt, ack } of topic.receive({ group: 'g', invisibleMs: 1_000 })) {
+      assert.ok(attempt > 1)
+      ack()
+      break
+    }
+  })
+
+  test('each handler has a copy of the asynchronous context of consume', async (t) => {
+    const { topic, cluster } = await open(t)
+    await topic.sendAll(range(4))
+    const [storage, seen] = [new AsyncLocalStorage(), []]
+    const handler = ({ value }) => {
+      seen.push(storage.getStore())
+      storage.enterWith(value)
+    }
+    storage.run('start', () => topic.consume({ group: 'g', concurrency: 1 }, handler))
+    await drained(cluster)
+    assert.deepEqual(seen, ['start', 'start', 'start', 'start'])
+  })
+
+  test('without prefetching it holds only what runs, and a pause takes no more', async (t) => {
+    const { topic, cluster } = await open(t)
+    await topic.sendAll(range(6))
+    const [started, mayEnd] = [Promise.withResolvers(), Promise.withResolvers()]
+    let count = 0
+    const consumer = topic.consume({ group: 'g', concurrency: 2, prefetch: 0 }, () => {
+      if (++count === 2) started.resolve()
+      return mayEnd.promise
+    })
+    await started.promise
+    consumer.pause()
+    mayEnd.resolve()
+    for (const _ of range(3)) await topic.send(9)
+    assert.equal(cluster.log.filter(({ deliveries }) => deliveries > 0).length, 2)
+    consumer.resume()
+    await drained(cluster)
+  })
+
+  test('batches have a limit, run one at a time, and fail as a whole', async (t) => {
+    const { topic, cluster } = await open(t)
+    await topic.sendAll(range(25), { orderKey: 'a' })
+    const batches = []
+    let isRunning = false
+    topic.consumeBatches({ group: 'g', batchSize: 10 }, async (messages) => {
+      batches.push({ isRunning, values: messages.map(({ value }) => value) })
+      isRunning = true
+      await new Promise(setImmediate)
+      isRunning = false
+      if (batches.length === 1) throw new Error('no')
+    })
+    await drained(cluster)
+    assert.deepEqual(batches[0].values, range(10))
+    assert.ok(batches.every((one) => !one.isRunning && one.values.length <= 10))
+    const succeeded = batches.slice(1).flatMap(({ values }) => values)
+    assert.deepEqual(new Set(succeeded), new Set(range(25)))
+    assert.equal(succeeded.length, 25)
+  })
+
+  test('a second filter for a consumer group is rejected while the first runs', async (t) => {
+    const { topic } = await open(t)
+    const consume = (tags) => topic.consume({ group: 'g', tags }, () => {})
+    const both = [consume(['a', 'b']), consume(['b', 'a'])]
+    assert.throws(() => consume(['a']), { code: 'BAD_REQUEST', message: /with the filter a\|\|b/ })
+    await Promise.all(both.map((one) => one.close()))
+    await consume(['a']).ready
+  })
+
+  test('a broker without batch acknowledgements is rejected before any message', async (t) => {
+    const { topic, group } = await open(t)
+    await topic.send(1)
+    group.fault = (request) => ({ ...group.serve(request), version: 437 })
+    const expected = { code: 'BAD_CONFIG', message: /V5_1_2.*needs 5\.1\.3/ }
+    await assert.rejects(topic.consume({ group: 'g' }, assert.fail).closed, expected)
+  })
+
+  test('a delay that no broker keeps is rejected', async (t) => {
+    const { topic } = await open(t)
+    await topic.send(1)
+    const delayMs = 3 * 24 * 3_600_000 + 1
+    assert.throws(() => new RetryAfter(delayMs), { code: 'BAD_REQUEST' })
+    for await (const { retry } of topic.receive({ group: 'g' })) {
+      assert.throws(() => retry({ delayMs }), { code: 'BAD_REQUEST' })
+      await retry({ delayMs: delayMs - 1 })
+      break
+    }
   })
 
   test('an idle broker group leaves the concurrency to a busy one', async (t) => {

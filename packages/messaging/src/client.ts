@@ -24,11 +24,17 @@ import {
   type Topic,
   type TopicOptions,
 } from './api.ts'
-import { closeTimeoutMs } from './consumer.ts'
-import { consume, receive } from './deliveries.ts'
+import {
+  batchSettingsOf,
+  type ConsumerSettings,
+  closeTimeoutMs,
+  settingsOf,
+} from './consumer-options.ts'
+import { closedForCaller, consume, consumeBatches, receive } from './deliveries.ts'
 import { check, checkNames, integer, wrapped } from './errors.ts'
-import { codecOf, encode, encodeBody } from './message.ts'
-import { Producer, type Stored } from './producer.ts'
+import { type Codec, codecOf, encode, encodeBody } from './message.ts'
+import type { Subscription } from './pop.ts'
+import { type Origin, Producer, type Stored } from './producer.ts'
 import { Route } from './route.ts'
 import { SendBuffer } from './send-buffer.ts'
 import { Servers } from './servers.ts'
@@ -38,6 +44,7 @@ const SEND = tracingChannel('ringledger.messaging.send')
 const OPTIONS = 'nameServers credentials tls sendTimeoutMs attempts onError'.split(' ')
 /** Procedures that move keys expect clients to have a new route within 30 s. */
 const REFRESH_MS = 10_000
+const [SINGLE, OF_MANY]: [Origin, Origin] = [{}, { isOfMany: true }]
 
 /** Resolves when a name server has responded, and rejects if none does. */
 export async function connect(options: ClientOptions): Promise<Client> {
@@ -87,7 +94,7 @@ class MessagingClient implements Client {
   readonly #ids = new UniqueIds(randomBytes(4), process.pid)
   readonly #topics = new Map<string, { route: Route; producer: Producer }>()
   readonly #checkers = new Map<string, Pick<Transactions<unknown>, 'announce' | 'onRequest'>>()
-  readonly #consumers = new Set<Consumer>()
+  readonly #consumers = new Map<Consumer, { topic: string; subscription: Subscription }>()
   readonly #transactions = new Set<Promise<unknown>>()
   readonly #timer = setInterval(() => this.#refresh(), REFRESH_MS)
   #closing: Promise<void> | undefined
@@ -115,12 +122,13 @@ class MessagingClient implements Client {
       value: Value,
       given: SendOptions,
       id: string,
-      producerGroup?: string,
+      origin: Origin,
     ): Promise<Stored> => {
       try {
         if (!this.#acceptsSends) throw closedError()
+        const { producerGroup } = origin
         const message = encode(encodeBody(codec, value), given, { id, compress, producerGroup })
-        return producer.send(message, given, producerGroup)
+        return producer.send(message, given, origin)
       } catch (error) {
         producer.noteFailure(given?.orderKey, error as MessagingError)
         return Promise.reject(error)
@@ -129,40 +137,56 @@ class MessagingClient implements Client {
     const send = (
       value: Value,
       given: SendOptions = {},
+      origin = SINGLE,
       id = this.#idFor(given),
-      group?: string,
     ): Promise<Stored> => {
-      if (!SEND.hasSubscribers) return store(value, given, id, group)
+      if (!SEND.hasSubscribers) return store(value, given, id, origin)
       const context = { topic: name, id, properties: { ...given?.properties } }
       return SEND.tracePromise(
-        () => store(value, { ...given, properties: context.properties }, id, group),
+        () => store(value, { ...given, properties: context.properties }, id, origin),
         context,
       )
     }
     return {
       name,
       send: (value, given) => send(value, given),
-      sendAll: (values, given) => this.#sendAll(values, given, send),
+      sendAll: (values, given) =>
+        this.#sendAll(values, given, (value, own) => send(value, own, OF_MANY)),
       ready: () => this.#buffer.ready(),
       transaction: async (value, work, given = {}) => {
         check(transactions, 'transaction needs the option transactions of the topic')
         check(typeof work === 'function', 'transaction needs a value and a function')
         checkNames(given, ['tag', 'keys', 'properties', 'id', 'queue', 'signal'])
         const id = this.#idFor(given)
-        const sent = send(value, given, id, options.transactions?.group)
+        const sent = send(value, given, { producerGroup: options.transactions?.group }, id)
         const running = transactions.run(id, sent, () => work({ id }))
         this.#transactions.add(running)
         return await running.finally(() => this.#transactions.delete(running))
       },
-      consume: (given, handler) => this.#adopt(() => consume(route, codec, given, handler)),
-      receive: (given) => this.#adopt(() => receive(route, codec, given)),
+      ...this.#consumersOf(route, codec),
+    }
+  }
+
+  #consumersOf<Value>(
+    route: Route,
+    codec: Codec<Value>,
+  ): Pick<Topic<Value>, 'consume' | 'consumeBatches' | 'receive'> {
+    return {
+      consume: (given, handler) =>
+        this.#adopt(route, settingsOf(given), (all) => consume(route, codec, all, handler)),
+      consumeBatches: (given, handler) =>
+        this.#adopt(route, batchSettingsOf(given), (all) =>
+          consumeBatches(route, codec, all, given.batchSize, handler),
+        ),
+      receive: (given) =>
+        this.#adopt(route, settingsOf(given), (all) => receive(route, codec, all)),
     }
   }
 
   async close(options: CloseOptions = {}): Promise<void> {
     const timeoutMs = closeTimeoutMs(options)
     this.#closing ??= this.#close(timeoutMs)
-    await this.#closing
+    await closedForCaller(this.#closing)
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -191,10 +215,24 @@ class MessagingClient implements Client {
     return transactions
   }
 
-  #adopt<Kind extends Consumer>(start: () => Kind): Kind {
+  #adopt<Kind extends Consumer>(
+    { topic }: Route,
+    settings: ConsumerSettings,
+    start: (settings: ConsumerSettings) => Kind,
+  ): Kind {
     if (this.#closing !== undefined) throw closedError()
-    const consumer = start()
-    this.#consumers.add(consumer)
+    const { subscription } = settings
+    const { consumerGroup, expType, exp } = subscription
+    // The first pop of one would skip the messages of the other, which no broker knows yet.
+    for (const { topic: name, subscription: other } of this.#consumers.values()) {
+      const isRival = name === topic && other.consumerGroup === consumerGroup
+      check(
+        !isRival || (other.expType === expType && other.exp === exp),
+        `${consumerGroup} already consumes ${topic} with the filter ${other.exp}; use a consumer group for each filter, or one consumer for all tags`,
+      )
+    }
+    const consumer = start(settings)
+    this.#consumers.set(consumer, { topic, subscription })
     // A new promise, so that a failure that nobody awaits is an unhandled rejection.
     const closed = consumer.closed.finally(() => this.#consumers.delete(consumer))
     if (Symbol.asyncIterator in consumer) closed.catch(() => {})
@@ -245,7 +283,9 @@ class MessagingClient implements Client {
     const late = new Promise((resolve) => {
       timer = setTimeout(resolve, timeoutMs)
     })
-    await Promise.all([...this.#consumers].map((consumer) => consumer.close({ timeoutMs })))
+    const consumers = [...this.#consumers.keys()]
+    for (const consumer of consumers) consumer.close({ timeoutMs })
+    await Promise.allSettled(consumers.map(({ closed }) => closed))
     await Promise.race([Promise.allSettled(this.#transactions), late])
     clearTimeout(timer)
     this.#acceptsSends = false

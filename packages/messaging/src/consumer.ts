@@ -3,17 +3,19 @@
  * Invariants:
  * - A message is acknowledged only after its success or its dead letter.
  * - An ordered message starts only after its predecessor has been finished in that way.
- * - At most twice its concurrency run or could start, and one more for each broker group. Messages
- *   that wait in an ordered queue do not count, so that one queue cannot stop the others.
+ * - A message that is given back has not used an attempt.
+ * - At most its concurrency and prefetch run or could start, and one more for each broker group.
+ *   Messages that wait in an ordered queue do not count, so that one queue cannot stop the others.
  */
-import { randomUUID } from 'node:crypto'
 import { performance } from 'node:perf_hooks'
 import { clearInterval, clearTimeout, setImmediate, setInterval, setTimeout } from 'node:timers'
-import { groupNameProblem, PropertyName } from '@ringledger/protocol'
-import { type CloseOptions, type ConsumeOptions, MessagingError } from './api.ts'
-import { asError, check, checkNames, integer, isTransient, wrapped } from './errors.ts'
-import { checkTag, idOf } from './message.ts'
-import { MAX_POP_MESSAGES, type Popped, Source, type Subscription } from './pop.ts'
+import { PropertyName } from '@ringledger/protocol'
+import { type CloseOptions, MessagingError } from './api.ts'
+import { type ConsumerSettings, closeTimeoutMs } from './consumer-options.ts'
+import { asError, isTransient, textOf, wrapped } from './errors.ts'
+import { idOf } from './message.ts'
+import { RetryAfter, Unrecoverable } from './outcomes.ts'
+import { MAX_POP_MESSAGES, type Popped, Source } from './pop.ts'
 import type { Route } from './route.ts'
 
 /** One attempt at a message. */
@@ -34,27 +36,30 @@ export interface Sink {
   start(job: Job): void
 }
 
-const OPTIONS = 'group concurrency tags sql from invisibleMs timeoutMs'.split(' ')
 const TICK_MS = 100
+/** Handlers start for so long in one turn of the event loop. Then acknowledgements get theirs. */
+const TURN_MS = 20
 /** About 5 s of retries. A failover is not worth a report. */
 const REPORTED_FAILURES = 20
 /** A broker that ends its long polls early must not cause a busy loop. */
 const SHORTEST_POLL_MS = 20
+const UNANSWERED = 'the consumer of its last attempt has stopped or did not respond'
 
 export class PopConsumer {
+  readonly ready: Promise<void>
   readonly closed: Promise<void>
   isClosing = false
   readonly #route: Route
   readonly #sink: Sink
-  readonly #subscription: Subscription
-  readonly #tags: readonly string[] | undefined
-  readonly #concurrency: number
-  readonly #timeoutMs: number
+  readonly #settings: ConsumerSettings
+  readonly #readiness = Promise.withResolvers<void>()
   readonly #sources = new Map<string, Source>()
   readonly #jobs = new Set<Job>()
-  /** Ordered jobs that wait for their retry. */
+  /** Ordered jobs that wait here for their retry, because their broker lacks `suspendsOrdered`. */
   readonly #parked = new Set<Job>()
   readonly #requests = new Set<Promise<unknown>>()
+  /** Running jobs whose handlers have called `close`, and may wait for it. */
+  readonly #closers = new Map<Job, () => void>()
   readonly #timer: NodeJS.Timeout
   #ready: Job[] = []
   #running = 0
@@ -62,14 +67,16 @@ export class PopConsumer {
   #hasPopped = false
   #isScheduled = false
   #isDispatching = false
+  #isPaused = false
+  #turnEndMs: number | undefined
   #failure: MessagingError | undefined
   #end: () => void = () => {}
 
-  constructor(route: Route, options: ConsumeOptions, sink: Sink) {
-    this.#subscription = subscriptionOf(options)
-    this.#concurrency = integer('concurrency', options.concurrency ?? 16, 1, 100_000)
-    this.#timeoutMs = integer('timeoutMs', options.timeoutMs ?? 900_000, 1)
-    this.#tags = options.tags?.slice()
+  constructor(route: Route, settings: ConsumerSettings, sink: Sink) {
+    this.#settings = settings
+    this.ready = this.#readiness.promise
+    // `closed` reports the failure.
+    this.ready.catch(() => {})
     this.#route = route
     this.#sink = sink
     this.closed = new Promise((resolve, reject) => {
@@ -82,12 +89,37 @@ export class PopConsumer {
   /** Resolves when the consumer has ended, for whatever reason. */
   async close(options: CloseOptions = {}): Promise<void> {
     const timer = setTimeout(() => {
-      const error = new MessagingError('CLOSED', 'the consumer has closed before it was finished')
-      for (const job of this.#jobs) this.#interrupt(job, error)
+      for (const job of this.#runningJobs()) {
+        this.#giveBack(job)
+        abort(job, unfinished())
+        this.#report(job, job.controller?.signal.reason)
+      }
     }, closeTimeoutMs(options))
     this.#stop()
     await this.closed.catch(() => {})
     clearTimeout(timer)
+  }
+
+  /** The application has left these messages, perhaps because they made it throw. */
+  failRunning(): void {
+    this.#stop()
+    for (const job of this.#runningJobs()) this.#interrupt(job, unfinished())
+  }
+
+  /** While it closes: resolves if these jobs outlast all others, except those that wait here too. */
+  outlasting(jobs: readonly Job[]): Promise<void> {
+    return new Promise((resolve) => {
+      for (const job of jobs.filter(({ state }) => state === 'running')) {
+        const earlier = this.#closers.get(job)
+        this.#closers.set(job, () => resolve(earlier?.()))
+      }
+    })
+  }
+
+  setPaused(isPaused: boolean): void {
+    this.#isPaused = isPaused
+    if (isPaused) this.#giveBackWaiting()
+    this.#schedule()
   }
 
   succeed(job: Job): Promise<unknown> {
@@ -98,59 +130,83 @@ export class PopConsumer {
     return done
   }
 
-  fail(
-    job: Job,
-    delayMs: number = job.popped.source.delayMsAfter(job.popped.attempt),
-  ): Promise<unknown> {
+  fail(job: Job, delayMs?: number, reason?: string): Promise<unknown> {
     if (job.state !== 'running') return tooLate(job)
-    const { popped, next } = job
-    this.#remove(job)
-    if (popped.attempt >= popped.source.maxAttempts) return this.#track(this.#giveUp(job))
-    if (next === undefined || this.isClosing) {
-      this.#giveBack(next)
-      return this.#track(popped.source.hide(popped, delayMs))
-    }
-    // A redelivery would count an attempt for all the messages behind it.
-    popped.attempt += 1
-    const again = this.#add(popped, performance.now() + delayMs)
-    again.next = next
-    this.#parked.add(again)
-    return Promise.resolve()
+    const { attempt, source } = job.popped
+    if (attempt >= source.maxAttempts) return this.#track(this.#giveUp(job, reason))
+    return this.#retry(job, delayMs ?? source.delayMsAfter(attempt), true)
   }
 
   /** For an exception of the application. */
-  failWith(job: Job, thrown: unknown): void {
-    if (job.state !== 'running') return
+  failWith(job: Job, thrown: unknown): Promise<unknown> {
+    if (job.state !== 'running') return tooLate(job)
+    if (thrown instanceof RetryAfter) return this.#retry(job, thrown.delayMs, false)
     const { stored, attempt } = job.popped
     const what = `attempt ${attempt} at the message ${idOf(stored)} of ${this.#route.topic} failed`
-    this.#route.servers.report(wrapped('HANDLER_FAILED', what, thrown))
-    this.fail(job)
+    this.#report(job, wrapped('HANDLER_FAILED', what, thrown))
+    if (thrown instanceof Unrecoverable) return this.#track(this.#giveUp(job, thrown.message))
+    return this.fail(job, undefined, textOf(thrown))
   }
 
   /** Starts the messages that may start. */
   dispatch(): void {
     if (this.#isDispatching) return
     this.#isDispatching = true
-    while (this.#running < this.#concurrency && this.#ready.length > 0 && this.#sink.isReady()) {
+    const { concurrency, tags, timeoutMs } = this.#settings
+    while (this.#running < concurrency && this.#ready.length > 0 && this.#sink.isReady()) {
+      const nowMs = performance.now()
+      this.#schedule()
+      this.#turnEndMs ??= nowMs + TURN_MS
+      if (nowMs > this.#turnEndMs) break
       const job = this.#ready.shift() as Job
       const { stored, attempt, source, hiddenUntilMs } = job.popped
-      const nowMs = performance.now()
       if (nowMs >= hiddenUntilMs) this.#lose(job)
       if (job.state !== 'ready') continue
       job.state = 'running'
-      job.dueMs = nowMs + this.#timeoutMs
+      job.dueMs = nowMs + timeoutMs
       this.#running += 1
       try {
         // Apache's broker compares only the hashes of tags.
-        if (this.#tags?.includes(stored.properties.get(PropertyName.TAGS) ?? '') === false) {
+        if (tags?.includes(stored.properties.get(PropertyName.TAGS) ?? '') === false) {
           this.succeed(job)
-        } else if (attempt > source.maxAttempts) this.fail(job)
+        } else if (attempt > source.maxAttempts) this.fail(job, undefined, UNANSWERED)
         else this.#sink.start(job)
       } catch (error) {
         this.failWith(job, error)
       }
     }
     this.#isDispatching = false
+  }
+
+  #retry(job: Job, delayMs: number, isAttempt: boolean): Promise<unknown> {
+    const { popped, next } = job
+    const { source } = popped
+    this.#remove(job)
+    // Such a broker would count an attempt for each message that it delivers again.
+    const isMiscounted = !source.suspendsOrdered && source.orderLevel !== undefined
+    if (isMiscounted && !this.#isHalted && (next !== undefined || !isAttempt)) {
+      if (isAttempt) popped.attempt += 1
+      const again = this.#add(popped, performance.now() + delayMs)
+      again.next = next
+      this.#parked.add(again)
+      return Promise.resolve()
+    }
+    this.#giveBack(next)
+    return this.#track(source.hide(popped, delayMs, { failed: true, suspend: !isAttempt }))
+  }
+
+  get #isHalted(): boolean {
+    return this.isClosing || this.#isPaused
+  }
+
+  #runningJobs(): Job[] {
+    return [...this.#jobs].filter(({ state }) => state === 'running')
+  }
+
+  #report({ popped: { stored, attempt } }: Job, error: MessagingError): void {
+    const { servers, topic } = this.#route
+    const group = this.#settings.subscription.consumerGroup
+    servers.report(Object.assign(error, { topic, group, messageId: idOf(stored), attempt }))
   }
 
   async #findRoute(): Promise<void> {
@@ -169,12 +225,16 @@ export class PopConsumer {
     this.#isScheduled = true
     setImmediate(() => {
       this.#isScheduled = false
+      this.#turnEndMs = undefined
       this.dispatch()
-      if (!this.isClosing) this.#fill()
-      else if (this.#jobs.size + this.#requests.size === 0) {
+      if (!this.#isHalted) this.#fill()
+      else if (this.isClosing && this.#jobs.size + this.#requests.size === 0) {
         clearInterval(this.#timer)
         for (const source of this.#sources.values()) source.leave()
         this.#sources.clear()
+        this.#readiness.reject(
+          this.#failure ?? new MessagingError('CLOSED', 'the consumer is closed'),
+        )
         this.#end()
       }
     })
@@ -182,15 +242,17 @@ export class PopConsumer {
 
   #fill(): void {
     const { groups } = this.#route
+    const { concurrency, order, prefetch, subscription } = this.#settings
     for (const [name, { isReadable }] of groups) {
       if (!isReadable || this.#sources.has(name)) continue
-      this.#sources.set(name, new Source(this.#route, name, this.#subscription))
+      this.#sources.set(name, new Source(this.#route, name, subscription, order))
     }
-    let free = 2 * this.#concurrency - this.#running - this.#ready.length - this.#asked
-    const least = Math.min(MAX_POP_MESSAGES, this.#concurrency)
+    let free = concurrency + prefetch - this.#running - this.#ready.length - this.#asked
+    const least = Math.min(MAX_POP_MESSAGES, Math.max(1, prefetch))
     const sources = [...this.#sources.values()].filter(
       (one) => groups.get(one.brokerName)?.isReadable,
     )
+    if (sources.length > 0 && sources.every(({ hasPopped }) => hasPopped)) this.#readiness.resolve()
     for (const source of sources) {
       // An idle broker group must not keep the capacity that a busy one needs.
       if (sources.length > 1 && !source.hasBacklog) {
@@ -209,7 +271,7 @@ export class PopConsumer {
   }
 
   async #pop(source: Source, count: number, reserved: number): Promise<void> {
-    const [waits, startMs] = [!source.hasBacklog, performance.now()]
+    const [waits, startMs] = [source.hasPopped && !source.hasBacklog, performance.now()]
     source.pops += 1
     this.#asked += reserved
     let error: MessagingError | undefined
@@ -259,6 +321,8 @@ export class PopConsumer {
       if (chain) lastOfChains.set(chain, job)
       if (last) last.next = job
       else heads.push(job)
+      // It has waited for its predecessor, however often its broker has counted it.
+      if (last && !source.suspendsOrdered) popped.attempt = 1
     }
     for (const job of heads) this.#release(job)
   }
@@ -270,7 +334,7 @@ export class PopConsumer {
   }
 
   #release(job: Job | undefined): void {
-    if (this.isClosing) this.#giveBack(job)
+    if (this.#isHalted) this.#giveBack(job)
     else if (job?.state === 'blocked') {
       job.state = 'ready'
       this.#parked.delete(job)
@@ -284,12 +348,15 @@ export class PopConsumer {
     job.state = 'over'
     this.#jobs.delete(job)
     this.#parked.delete(job)
+    this.#closers.delete(job)
     this.#schedule()
   }
 
-  async #giveUp({ popped, next }: Job): Promise<void> {
+  async #giveUp(job: Job, reason: string | undefined): Promise<void> {
+    const { popped, next } = job
+    this.#remove(job)
     try {
-      await popped.source.writeDeadLetter(popped)
+      await popped.source.writeDeadLetter(popped, reason)
       const done = popped.source.acknowledge(popped)
       this.#release(next)
       await done
@@ -299,11 +366,11 @@ export class PopConsumer {
     }
   }
 
-  /** Makes a chain of messages that have not started visible again. */
+  /** Makes a chain of messages visible again. */
   #giveBack(first: Job | undefined): void {
     for (const job of chainOf(first).filter(({ state }) => state !== 'over')) {
       this.#remove(job)
-      this.#track(job.popped.source.hide(job.popped, 0, true))
+      this.#track(job.popped.source.hide(job.popped, 0, { suspend: true }))
     }
   }
 
@@ -315,7 +382,7 @@ export class PopConsumer {
       if (!wasRunning) continue
       const text = `the message ${idOf(job.popped.stored)} could not be kept hidden, and will be redelivered`
       abort(job, new MessagingError('TIMEOUT', text, { cause }))
-      this.#route.servers.report(job.controller?.signal.reason)
+      this.#report(job, job.controller?.signal.reason)
     }
   }
 
@@ -327,15 +394,13 @@ export class PopConsumer {
 
   #tick(): void {
     const nowMs = performance.now()
-    const { invisibleTime } = this.#subscription
+    const { subscription, timeoutMs } = this.#settings
+    const { invisibleTime } = subscription
     for (const job of this.#jobs) {
       const { popped } = job
       if (nowMs >= popped.hiddenUntilMs) this.#lose(job)
       else if (job.state === 'running' && nowMs >= job.dueMs) {
-        this.#interrupt(
-          job,
-          new MessagingError('TIMEOUT', `it took more than ${this.#timeoutMs} ms`),
-        )
+        this.#interrupt(job, new MessagingError('TIMEOUT', `it took more than ${timeoutMs} ms`))
       } else if (this.#parked.has(job) && nowMs >= job.dueMs) this.#release(job)
       else if (
         popped.renewal === undefined &&
@@ -344,12 +409,14 @@ export class PopConsumer {
         popped.renewal = this.#renew(job)
       }
     }
+    if (this.#closers.size === this.#running)
+      for (const resolve of this.#closers.values()) resolve()
     this.#schedule()
   }
 
   async #renew(job: Job): Promise<void> {
     const { popped } = job
-    await popped.source.hide(popped, this.#subscription.invisibleTime).catch((error) => {
+    await popped.source.hide(popped, this.#settings.subscription.invisibleTime).catch((error) => {
       if (job.state !== 'over' && !isTransient(asError(error))) this.#lose(job, error)
     })
     popped.renewal = undefined
@@ -357,8 +424,12 @@ export class PopConsumer {
 
   #stop(): void {
     this.isClosing = true
-    for (const job of this.#ready.splice(0).concat([...this.#parked])) this.#giveBack(job)
+    this.#giveBackWaiting()
     this.#schedule()
+  }
+
+  #giveBackWaiting(): void {
+    for (const job of this.#ready.splice(0).concat([...this.#parked])) this.#giveBack(job)
   }
 
   /** The consumer ends only after it. The acknowledgements of a batch share their promise. */
@@ -378,28 +449,8 @@ export class PopConsumer {
   }
 }
 
-export function closeTimeoutMs(options: CloseOptions): number {
-  checkNames(options, ['timeoutMs'])
-  return integer('timeoutMs', options.timeoutMs ?? 30_000, 0)
-}
-
-function subscriptionOf(options: ConsumeOptions): Subscription {
-  checkNames(options, OPTIONS)
-  const { group, tags, sql, from = 'first', invisibleMs = 15_000 } = options
-  const problem = groupNameProblem(typeof group === 'string' ? group : '')
-  check(problem === undefined, problem ?? '')
-  check(tags === undefined || sql === undefined, 'use either tags or sql')
-  check(tags === undefined || (Array.isArray(tags) && tags.length > 0), 'tags must list a tag')
-  check(sql === undefined || (typeof sql === 'string' && sql.trim() !== ''), 'sql must be a filter')
-  check(from === 'first' || from === 'last', "from must be 'first' or 'last'")
-  return {
-    consumerGroup: group,
-    clientId: `${process.pid}@${randomUUID()}`,
-    expType: sql === undefined ? 'TAG' : 'SQL92',
-    exp: sql ?? tags?.map(checkTag).join('||') ?? '*',
-    initMode: from === 'first' ? 0 : 1,
-    invisibleTime: integer('invisibleMs', invisibleMs, 1_000, 12 * 3_600_000),
-  }
+function unfinished(): MessagingError {
+  return new MessagingError('CLOSED', 'the consumer has closed before the message was finished')
 }
 
 function chainOf(first: Job | undefined): Job[] {

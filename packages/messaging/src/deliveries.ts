@@ -1,21 +1,25 @@
-/** The two forms in which an application gets a consumer's messages: a handler and an iterator. */
+/** The forms in which an application gets a consumer's messages: handlers, and an iterator. */
+import { AsyncLocalStorage } from 'node:async_hooks'
 import { tracingChannel } from 'node:diagnostics_channel'
-import type { ConsumeOptions, Consumer, Delivery, Received } from './api.ts'
+import type { Consumer, Delivery, Received } from './api.ts'
 import { type Job, PopConsumer } from './consumer.ts'
+import type { ConsumerSettings } from './consumer-options.ts'
 import { check, checkNames, integer } from './errors.ts'
 import { type Codec, Decoded } from './message.ts'
+import { MAX_RETRY_DELAY_MS } from './outcomes.ts'
 import type { Route } from './route.ts'
 
 const PROCESS = tracingChannel('ringledger.messaging.process')
-const MAX_DELAY_MS = 24 * 24 * 3_600_000
 
 class Delivered<Value> extends Decoded<Value> implements Delivery<Value> {
   readonly attempt: number
+  readonly isLastAttempt: boolean
   readonly #job: Job
 
   constructor(job: Job, codec: Codec<Value>) {
     super(job.popped.stored, codec)
     this.attempt = job.popped.attempt
+    this.isLastAttempt = this.attempt >= job.popped.source.maxAttempts
     this.#job = job
   }
 
@@ -25,50 +29,106 @@ class Delivered<Value> extends Decoded<Value> implements Delivery<Value> {
   }
 }
 
+/** The handler in whose asynchronous context the code runs. */
+const caller = new AsyncLocalStorage<{ consumer: PopConsumer; jobs: readonly Job[] }>()
+
+/** A handler cannot wait for its own end, so for it, closing is over when the others have ended. */
+export function closedForCaller(closed: Promise<void>): Promise<void> {
+  const own = caller.getStore()
+  return own ? Promise.race([closed, own.consumer.outlasting(own.jobs)]) : closed
+}
+
+/** Each call gets a copy of the asynchronous context of `consume`, and settles its jobs. */
+function callerOf<Input>(
+  handler: (input: Input) => unknown,
+): (consumer: PopConsumer, jobs: readonly Job[], input: Input, trace?: object) => Promise<void> {
+  check(typeof handler === 'function', 'a consumer needs options and a handler')
+  const inFirstContext = AsyncLocalStorage.snapshot()
+  const traced = (input: Input, trace?: object): unknown =>
+    trace ? PROCESS.tracePromise(async () => handler(input), trace) : handler(input)
+  return async (consumer, jobs, input, trace) => {
+    try {
+      await inFirstContext(() => caller.run({ consumer, jobs }, traced, input, trace))
+    } catch (error) {
+      for (const job of jobs) consumer.failWith(job, error)
+      return
+    }
+    for (const job of jobs) consumer.succeed(job)
+  }
+}
+
 export function consume<Value>(
   route: Route,
   codec: Codec<Value>,
-  options: ConsumeOptions,
+  settings: ConsumerSettings,
   handler: (message: Delivery<Value>) => unknown,
 ): Consumer {
-  check(typeof handler === 'function', 'consume needs options and a handler')
-  const consumer: PopConsumer = new PopConsumer(route, options, {
+  const call = callerOf(handler)
+  const [{ topic }, group] = [route, settings.subscription.consumerGroup]
+  const consumer: PopConsumer = new PopConsumer(route, settings, {
     isReady: () => true,
     start(job) {
       const message = new Delivered(job, codec)
-      const context = PROCESS.hasSubscribers && {
-        topic: route.topic,
-        group: options.group,
-        message,
-      }
-      const result = context
-        ? PROCESS.tracePromise(async () => handler(message), context)
-        : handler(message)
-      Promise.resolve(result).then(
-        () => void consumer.succeed(job),
-        (error) => consumer.failWith(job, error),
-      )
+      call(consumer, [job], message, PROCESS.hasSubscribers ? { topic, group, message } : undefined)
     },
   })
   return faceOf(consumer)
 }
 
+/** A batch has the messages that one dispatch starts, so never two of which one must follow the other. */
+export function consumeBatches<Value>(
+  route: Route,
+  codec: Codec<Value>,
+  settings: ConsumerSettings,
+  batchSize: number,
+  handler: (messages: readonly Delivery<Value>[]) => unknown,
+): Consumer {
+  const call = callerOf(handler)
+  const running = new Set<readonly Job[]>()
+  let [jobs, messages]: [Job[], Delivery<Value>[]] = [[], []]
+  const flush = (): void => {
+    const [batch, input] = [jobs, messages]
+    ;[jobs, messages] = [[], []]
+    if (batch.length === 0) return
+    running.add(batch)
+    call(consumer, batch, input)
+  }
+  const consumer: PopConsumer = new PopConsumer(route, settings, {
+    isReady() {
+      // A batch has ended with its jobs, even if its handler hangs.
+      for (const batch of running) if (batch.every(isOver)) running.delete(batch)
+      return running.size * batchSize < settings.concurrency
+    },
+    start(job) {
+      messages.push(new Delivered(job, codec))
+      if (jobs.push(job) === batchSize) flush()
+      else if (jobs.length === 1) queueMicrotask(flush)
+    },
+  })
+  return faceOf(consumer)
+}
+
+function isOver({ state }: Job): boolean {
+  return state === 'over'
+}
+
 export function receive<Value>(
   route: Route,
   codec: Codec<Value>,
-  options: ConsumeOptions,
+  settings: ConsumerSettings,
 ): Consumer & AsyncIterable<Received<Value>> {
   const readers: ((message: Received<Value> | undefined) => void)[] = []
-  const consumer: PopConsumer = new PopConsumer(route, options, {
+  const consumer: PopConsumer = new PopConsumer(route, settings, {
     isReady: () => readers.length > 0,
     start(job) {
       const ack = (): Promise<void> => quiet(consumer.succeed(job))
       const retry: Received<Value>['retry'] = (given = {}) => {
         checkNames(given, ['delayMs'])
-        if (given.delayMs !== undefined) integer('delayMs', given.delayMs, 0, MAX_DELAY_MS)
+        if (given.delayMs !== undefined) integer('delayMs', given.delayMs, 0, MAX_RETRY_DELAY_MS)
         return quiet(consumer.fail(job, given.delayMs))
       }
-      const message = Object.assign(new Delivered(job, codec), { ack, retry })
+      const fail = (error: unknown): Promise<void> => quiet(consumer.failWith(job, error))
+      const message = Object.assign(new Delivered(job, codec), { ack, retry, fail })
       readers.shift()?.(message)
     },
   })
@@ -90,18 +150,22 @@ export function receive<Value>(
       }
       await ended
     } finally {
-      await consumer.close({ timeoutMs: 0 })
+      consumer.failRunning()
+      await consumer.close()
     }
   }
   return { ...faceOf(consumer), [Symbol.asyncIterator]: messages }
 }
 
 function faceOf(consumer: PopConsumer): Consumer {
-  const { closed } = consumer
+  const { ready, closed } = consumer
   return {
+    ready,
     closed,
-    close: (options) => consumer.close(options),
-    [Symbol.asyncDispose]: () => consumer.close(),
+    close: (options) => closedForCaller(consumer.close(options)),
+    pause: () => consumer.setPaused(true),
+    resume: () => consumer.setPaused(false),
+    [Symbol.asyncDispose]: () => closedForCaller(consumer.close()),
   }
 }
 

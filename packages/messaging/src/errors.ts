@@ -41,9 +41,12 @@ export function isTransient({ code }: MessagingError): boolean {
 
 /** For what the application or a codec has thrown, which can be any value. */
 export function wrapped(code: MessagingErrorCode, what: string, cause: unknown): MessagingError {
-  const isText = typeof cause === 'string'
-  const reason = isText ? cause : ((cause as Error | undefined)?.message ?? 'see its cause')
-  return new MessagingError(code, `${what}: ${String(reason)}`, { cause })
+  return new MessagingError(code, `${what}: ${textOf(cause) ?? 'see its cause'}`, { cause })
+}
+
+export function textOf(thrown: unknown): string | undefined {
+  const text = typeof thrown === 'string' ? thrown : (thrown as Error | undefined)?.message
+  return text === undefined || text === null ? undefined : String(text)
 }
 
 /** Anything else than our own error comes from reading a response. */

@@ -9,20 +9,26 @@ import { setImmediate } from 'node:timers'
 import {
   checkMessage,
   decodeMessage,
+  isDlqTopic,
+  isUnknownCaller,
+  ORDERED_SUSPEND_FIELD,
   orderLevelOf,
   parseJsonBody,
   type RemotingCommand,
   RequestCode,
   ResponseCode,
+  RocketMqVersion,
   retryBackoffOf,
   retryTopicOf,
   type StoredMessage,
   type SubscriptionGroupConfig,
+  versionName,
 } from '@ringledger/protocol'
-import { MessagingError } from './api.ts'
+import { type ConsumeOptions, MessagingError } from './api.ts'
 import type { Request } from './connection.ts'
 import { rejection } from './errors.ts'
 import { idOf } from './message.ts'
+import { MAX_RETRY_DELAY_MS } from './outcomes.ts'
 import type { Route } from './route.ts'
 
 export interface Subscription {
@@ -58,6 +64,12 @@ export interface Popped {
   renewal: Promise<void> | undefined
 }
 
+/** Why a message is hidden anew. `suspend`: its delivery does not count as an attempt. */
+export interface Hiding {
+  readonly suspend?: boolean
+  readonly failed?: boolean
+}
+
 export const MAX_POP_MESSAGES = 32
 /** A long poll cannot be cancelled, so `close` waits this long for its messages. */
 const POLL_MS = 1_000
@@ -66,7 +78,7 @@ const CONFIG_MS = 30_000
 const MAX_ACKS = 1_024
 /** Brokers reject a larger bit set. */
 const MAX_BITS = 1_024
-const MAX_DELAY_MS = 3 * 24 * 3_600_000
+const MAX_REASON_LENGTH = 500
 const EMPTY: readonly number[] = [ResponseCode.POLLING_TIMEOUT, ResponseCode.PULL_NOT_FOUND]
 /** The default of `messageDelayLevel`, in seconds. */
 const DELAY_LEVELS = [
@@ -78,19 +90,30 @@ export class Source {
   readonly brokerName: string
   /** Of the consumer group; known before the first pop. */
   config: Partial<SubscriptionGroupConfig> = {}
+  /** Otherwise the broker counts an attempt for every ordered message that it delivers again. */
+  suspendsOrdered = false
+  /** A pop has succeeded, so the consumer group has its start offsets. */
+  hasPopped = false
   /** Whether the last pop may have left messages behind. */
   hasBacklog = false
   pops = 0
   failures = 0
   readonly #route: Route
   readonly #subscription: Subscription
+  readonly #order: ConsumeOptions['order']
   /** Of the ordered pops whose responses were lost. Their repetition gets the same messages. */
   readonly #attemptIds: string[] = []
   #configUntilMs = 0
   #nextAcks: { readonly messages: Popped[]; readonly done: Promise<unknown> } | undefined
   #lastAcks: Promise<unknown> = Promise.resolve()
 
-  constructor(route: Route, brokerName: string, subscription: Subscription) {
+  constructor(
+    route: Route,
+    brokerName: string,
+    subscription: Subscription,
+    order: ConsumeOptions['order'],
+  ) {
+    this.#order = order
     this.#route = route
     this.brokerName = brokerName
     this.#subscription = subscription
@@ -129,7 +152,8 @@ export class Source {
       order,
       attemptId,
       pollTime: waits ? POLL_MS : 0,
-      bornTime: Date.now(),
+      // Apache's broker then uses its own clock. It drops a pop that seems older than its poll.
+      bornTime: 0,
     }
     const place = { topic: this.#route.topic, bname: this.brokerName, queueId: -1 }
     const request = {
@@ -137,10 +161,13 @@ export class Source {
       ext: { ...this.#subscription, ...place, ...wanted },
     }
     try {
+      // The process may stand still before it reads the response.
+      const poppedByMs = performance.now() + wanted.pollTime
       const response = await connection.request(request, REQUEST_MS)
       const isEmpty = EMPTY.includes(response.code)
       if (!isEmpty && response.code !== 0) throw rejection(this.brokerName, response)
-      const messages = isEmpty ? [] : this.#messagesIn(response)
+      const messages = isEmpty ? [] : this.#messagesIn(response, poppedByMs)
+      this.hasPopped = true
       const hasRest = messages.length > 0 && Number(response.ext.restNum) > 0
       this.hasBacklog = hasRest || messages.length === maxMsgNums
       return messages
@@ -162,14 +189,13 @@ export class Source {
     return this.#nextAcks.done
   }
 
-  /** `suspend`: the delivery does not count as an attempt. */
-  async hide(message: Popped, forMs: number, suspend = false): Promise<void> {
+  async hide(message: Popped, forMs: number, hiding: Hiding = {}): Promise<void> {
     await message.renewal
     const { r, q, so, pt, it, rq } = message.receipt
     const { consumerGroup, clientId } = this.#subscription
     const { queueOffset: offset } = message.stored
     const retryTopic = `${retryTopicOf(consumerGroup)}${r === '1' ? '_' : '+'}${this.#route.topic}`
-    const invisibleTime = Math.max(1, Math.min(forMs, MAX_DELAY_MS))
+    const invisibleTime = Math.max(1, Math.min(Math.ceil(forMs), MAX_RETRY_DELAY_MS))
     const extraInfo = [so, pt, it, rq, r, this.brokerName, q, offset].join(' ')
     const place = { topic: r === '0' ? this.#route.topic : retryTopic, queueId: q, offset }
     const ext = {
@@ -179,7 +205,7 @@ export class Source {
       bname: this.brokerName,
       extraInfo,
       invisibleTime,
-      suspend,
+      ...hiding,
     }
     const sentMs = performance.now()
     const request = { code: RequestCode.CHANGE_MESSAGE_INVISIBLETIME, ext }
@@ -198,11 +224,12 @@ export class Source {
   }
 
   /** The message must be acknowledged afterwards. */
-  writeDeadLetter({ stored, hiddenUntilMs }: Popped): Promise<unknown> {
+  writeDeadLetter({ stored, hiddenUntilMs }: Popped, reason?: string): Promise<unknown> {
     const origin = {
       offset: stored.physicalOffset,
       originMsgId: idOf(stored),
       originTopic: this.#route.topic,
+      reason: reason?.slice(0, MAX_REASON_LENGTH).toWellFormed() || undefined,
     }
     const group = this.#subscription.consumerGroup
     const ext = { ...origin, group, bname: this.brokerName, delayLevel: -1, maxReconsumeTimes: 0 }
@@ -219,7 +246,7 @@ export class Source {
     if (response.code !== 0) {
       const { code, message, responseCode } = rejection(this.brokerName, response)
       const hint =
-        code === 'NO_PERMISSION'
+        code === 'NO_PERMISSION' && !isUnknownCaller(message)
           ? ' (a consumer needs Sub on it, and with Apache or 0.7.0 also Get)'
           : ''
       const text = `reading the consumer group ${this.#subscription.consumerGroup} failed${hint}: ${message}`
@@ -228,8 +255,22 @@ export class Source {
     }
     const config = parseJsonBody(response.body) as SubscriptionGroupConfig
     if (!Number.isInteger(config.retryMaxTimes)) throw new Error('a malformed consumer group')
+    this.#checkSupport(response, orderLevelOf(config))
     this.config = config
+    this.suspendsOrdered = response.ext[ORDERED_SUSPEND_FIELD] === 'true'
     this.#configUntilMs = performance.now() + CONFIG_MS
+  }
+
+  #checkSupport({ version }: RemotingCommand, level: ConsumeOptions['order']): void {
+    const { consumerGroup } = this.#subscription
+    if (version < RocketMqVersion.V5_1_3) {
+      const text = `${this.brokerName} runs RocketMQ ${versionName(version) ?? version}, and a consumer needs 5.1.3 or newer`
+      throw new MessagingError('BAD_CONFIG', text)
+    }
+    if (this.#order === undefined || level === this.#order || level === 'queue') return
+    const options = `-g ${consumerGroup} -o true --attributes +order.level=${this.#order}`
+    const text = `the consumer group ${consumerGroup} does not keep the ${this.#order} order on ${this.brokerName}; set it with mqadmin updateSubGroup ${options}`
+    throw new MessagingError('BAD_CONFIG', text)
   }
 
   async #sendAcks(messages: Popped[], previous: Promise<unknown>): Promise<unknown> {
@@ -256,7 +297,7 @@ export class Source {
   }
 
   /** A retry names the topic itself, so only the header tells which queue it is from. */
-  #messagesIn(response: RemotingCommand): Popped[] {
+  #messagesIn(response: RemotingCommand, poppedByMs: number): Popped[] {
     const { ext, body } = response
     const [starts, counts] = [tableOf(ext.startOffsetInfo), tableOf(ext.orderCountInfo)]
     const places = [...tableOf(ext.msgOffsetInfo)].flatMap(([name, offsets]) => {
@@ -267,7 +308,7 @@ export class Source {
         .map((offset) => ({ receipt, offset: Number(offset) }))
     })
     if (places.length > 2 * MAX_POP_MESSAGES) throw new Error(`a pop of ${places.length} messages`)
-    const hiddenUntilMs = performance.now() + this.#subscription.invisibleTime
+    const hiddenUntilMs = Math.min(performance.now(), poppedByMs) + this.#subscription.invisibleTime
     const messages: Popped[] = []
     for (let at = 0; at < body.length;) {
       const found = checkMessage(body, at, body.length - at, WITH_CRC)
@@ -285,7 +326,9 @@ export class Source {
       if (bit < 0 || bit >= MAX_BITS) receipt = { ...receipt, so: queueOffset }
       const isCounted = counts.size === 0 || receipt.r !== '0'
       const earlier = isCounted ? 0 : Number(counts.get(`0 qo${queueId}%${queueOffset}`)) || 0
-      const attempt = Math.max(0, stored.reconsumeTimes + earlier) + 1
+      // A dead letter has the count of the consumer group that gave it up.
+      const isLetter = receipt.r === '0' && isDlqTopic(this.#route.topic)
+      const attempt = Math.max(0, (isLetter ? 0 : stored.reconsumeTimes) + earlier) + 1
       messages.push({ source: this, stored, receipt, attempt, hiddenUntilMs, renewal: undefined })
     }
     return messages

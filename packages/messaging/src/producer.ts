@@ -1,6 +1,7 @@
 /**
  * Batches and retries the sends to one topic. Invariants:
- * - A queue has one batch in flight, which keeps each key's order through retries.
+ * - A key has one request in flight, which keeps its order through retries. A batch may have any
+ *   key, so a queue has only one, and no single message with a key beside it.
  * - A batch that may be stored is repeated unchanged, to the same queue, so that a topic with
  *   `store.once` recognizes it. Any other returns to the waiting messages.
  * - When the queues change, no key moves until the batches in flight have ended.
@@ -24,6 +25,13 @@ import type { SendBuffer } from './send-buffer.ts'
 /** Only a half message gets `offsetId`. */
 export type Stored = Receipt & { readonly offsetId?: string | undefined }
 
+export interface Origin {
+  /** Of a half message. */
+  readonly producerGroup?: string | undefined
+  /** The caller has more than one timeout's worth, so waiting for a queue that moves is free. */
+  readonly isOfMany?: boolean
+}
+
 interface Entry {
   readonly message: Encoded
   readonly orderKey: string | undefined
@@ -33,9 +41,13 @@ interface Entry {
   readonly signal: AbortSignal | undefined
   readonly isDelayed: boolean
   readonly producerGroup: string | undefined
-  readonly deadlineMs: number
+  readonly isOfMany: boolean
   readonly resolve: (stored: Stored) => void
   readonly reject: (error: MessagingError) => void
+  deadlineMs: number
+  /** Its neighbours among the pending sends of its key. */
+  earlier: Entry | undefined
+  later: Entry | undefined
   isAlone: boolean
   isDone: boolean
   mayBeStored: boolean
@@ -49,10 +61,13 @@ interface Queue {
   waiting: Entry[]
   batches: number
   singles: number
+  /** The order keys of the singles in flight. */
+  readonly keys: Set<string>
+  confirmedMs: number
 }
 
 const BATCH_BYTES = 256 * 1024
-/** Messages in flight per queue that must go alone, and need no order. */
+/** Messages in flight per queue that must go alone. */
 const MAX_SINGLES = 32
 const SWEEP_MS = 100
 const DEFAULT_TIMEOUT_MS = 10_000
@@ -74,6 +89,7 @@ export class Producer {
   /** By broker group, or under '' for the route itself. */
   readonly #outages = new Map<string, { failures: number; pause?: Promise<void> | undefined }>()
   readonly #failedKeys = new Map<string | undefined, MessagingError>()
+  readonly #lastOfKeys = new Map<string, Entry>()
   #queues: Queue[] = []
   #groups: Route['groups'] | undefined
   #layout = ''
@@ -94,7 +110,8 @@ export class Producer {
   }
 
   /** Throws if the message is not accepted. */
-  send(message: Encoded, options: SendOptions, producerGroup?: string): Promise<Stored> {
+  send(message: Encoded, options: SendOptions, origin: Origin): Promise<Stored> {
+    const { producerGroup, isOfMany = false } = origin
     const { orderKey, id, queue, signal, delayMs, priority } = options
     const failure = this.#failedKeys.get(orderKey)
     if (failure !== undefined) throw afterFailure(failure, false)
@@ -108,7 +125,13 @@ export class Producer {
       // biome-ignore format: one line for what the caller gives, and one for the state
       const entry: Entry = {
         message, orderKey, hashKey: orderKey ?? id, queue, signal, isDelayed, producerGroup,
-        resolve, reject, deadlineMs, isAlone, isDone: false, mayBeStored: false, attempts: 0,
+        isOfMany, resolve, reject, deadlineMs, isAlone, isDone: false, mayBeStored: false,
+        attempts: 0, earlier: undefined, later: undefined,
+      }
+      if (orderKey !== undefined) {
+        entry.earlier = this.#lastOfKeys.get(orderKey)
+        if (entry.earlier !== undefined) entry.earlier.later = entry
+        this.#lastOfKeys.set(orderKey, entry)
       }
       if (signal !== undefined) this.#watch(signal, entry)
       this.#sweeper ??= setInterval(() => this.#sweep(), SWEEP_MS)
@@ -159,6 +182,15 @@ export class Producer {
 
   #pump(): void {
     this.#followRoute()
+    // Singles spread over the queues in rounds.
+    for (let left = Number.POSITIVE_INFINITY; this.#free.length < left;) {
+      left = this.#free.length
+      this.#startRound()
+      if (!this.#free[0]?.isAlone) return
+    }
+  }
+
+  #startRound(): void {
     const { groups } = this.#route
     const [queues, first] = [this.#queues, this.#turn]
     let isStuck = this.#unplaced.length > 0
@@ -177,8 +209,6 @@ export class Producer {
     }
     if (isStuck || (!hasLeader && this.#free.length > 0)) this.#findRoute()
     else this.#outages.delete('')
-    // Singles spread over the queues in rounds.
-    if (this.#turn !== first && this.#free[0]?.isAlone) this.#schedule()
   }
 
   #followRoute(): void {
@@ -194,7 +224,8 @@ export class Producer {
       this.#layout = layout
       this.#queues = writable.flatMap(([brokerName, { writeQueues = 0 }]) =>
         Array.from({ length: writeQueues }, (_, queueId) => {
-          return { brokerName, queueId, waiting: [], batches: 0, singles: 0 }
+          const counts = { batches: 0, singles: 0, confirmedMs: 0 }
+          return { brokerName, queueId, waiting: [], keys: new Set<string>(), ...counts }
         }),
       )
       this.#turn = Math.floor(Math.random() * this.#queues.length)
@@ -241,8 +272,11 @@ export class Producer {
     while (list[0]?.isDone) list.shift()
     const [first] = list
     if (first === undefined) return false
-    const kind = first.isAlone && first.orderKey === undefined ? 'singles' : 'batches'
-    if (queue[kind] >= (kind === 'singles' ? MAX_SINGLES : 1)) return false
+    if (!hasRoomFor(queue, first)) return false
+    const [kind, key] = first.isAlone
+      ? (['singles', first.orderKey] as const)
+      : (['batches'] as const)
+    if (key !== undefined) queue.keys.add(key)
     let count = 1
     for (let sizeBytes = sizeOf(first.message); !first.isAlone && count < list.length; count++) {
       const { isAlone, message } = list[count] as Entry
@@ -254,6 +288,7 @@ export class Producer {
     this.#flights.add(flight)
     this.#fly(queue, flight).then(() => {
       queue[kind] -= 1
+      if (key !== undefined) queue.keys.delete(key)
       this.#flights.delete(flight)
       if (this.#free.length + this.#unplaced.length + queue.waiting.length > 0) this.#schedule()
       else if (!this.#isPlacing) this.#schedule()
@@ -277,6 +312,7 @@ export class Producer {
         const response = await connection.request(request, this.#timeoutMs)
         if (response.code !== ResponseCode.SUCCESS) throw rejection(brokerName, response)
         this.#succeed(brokerName, batch, response)
+        queue.confirmedMs = performance.now()
         return
       } catch (thrown) {
         const error = asError(thrown)
@@ -332,21 +368,23 @@ export class Producer {
 
   /** Also fails the later sends of their keys, which must not overtake them. */
   #fail(entries: Iterable<Entry>, error: MessagingError): void {
-    const failedMs = new Map<string | undefined, number>()
+    const successors: Entry[] = []
     const { code, message, cause, responseCode } = error
     const [unsent, inDoubt] = [false, true].map((mayStillCommit) => {
       return new MessagingError(code, message, { cause, responseCode, mayStillCommit })
     }) as [MessagingError, MessagingError]
     for (const entry of entries) {
+      const { orderKey, later } = entry
       if (!this.#finish(entry)) continue
-      const { orderKey, deadlineMs } = entry
       this.noteFailure(orderKey, error)
       entry.reject(entry.mayBeStored ? inDoubt : unsent)
-      if (orderKey !== undefined && !failedMs.has(orderKey)) failedMs.set(orderKey, deadlineMs)
+      if (later !== undefined) successors.push(later)
     }
-    for (const entry of failedMs.size === 0 ? [] : this.#all()) {
-      const isLater = entry.deadlineMs >= (failedMs.get(entry.orderKey) ?? Number.POSITIVE_INFINITY)
-      if (isLater && this.#finish(entry)) entry.reject(afterFailure(error, entry.mayBeStored))
+    for (const entry of successors) {
+      const { later } = entry
+      if (!this.#finish(entry)) continue
+      entry.reject(afterFailure(error, entry.mayBeStored))
+      if (later !== undefined) successors.push(later)
     }
   }
 
@@ -354,12 +392,22 @@ export class Producer {
     if (entry.isDone) return false
     entry.isDone = true
     this.#buffer.release(sizeOf(entry.message))
+    if (entry.orderKey !== undefined) this.#unlink(entry, entry.orderKey)
     const watch = entry.signal && this.#signals.get(entry.signal)
     if (watch?.entries.delete(entry) && watch.entries.size === 0) {
       entry.signal?.removeEventListener('abort', watch.onAbort)
       this.#signals.delete(entry.signal as AbortSignal)
     }
     return true
+  }
+
+  #unlink(entry: Entry, orderKey: string): void {
+    const { earlier, later } = entry
+    entry.earlier = entry.later = undefined
+    if (earlier !== undefined) earlier.later = later
+    if (later !== undefined) later.earlier = earlier
+    else if (earlier !== undefined) this.#lastOfKeys.set(orderKey, earlier)
+    else this.#lastOfKeys.delete(orderKey)
   }
 
   /** One listener per signal, because thousands of sends may share it. */
@@ -382,6 +430,12 @@ export class Producer {
   /** Fails the sends whose time is over, and drops the failed ones that still wait. */
   #sweep(): void {
     const nowMs = performance.now()
+    let lastMs = 0
+    for (const { waiting, confirmedMs } of this.#queues) {
+      this.#restartTimeouts(waiting, confirmedMs)
+      lastMs = Math.max(lastMs, confirmedMs)
+    }
+    this.#restartTimeouts(this.#free, lastMs)
     const all = this.#all()
     if (all.length === 0) this.close()
     const late = all.filter((entry) => !entry.isDone && entry.deadlineMs <= nowMs)
@@ -396,11 +450,23 @@ export class Producer {
     this.#dropDone()
   }
 
+  #restartTimeouts(waiting: readonly Entry[], confirmedMs: number): void {
+    for (const entry of waiting) {
+      if (!entry.isOfMany || entry.attempts > 0) continue
+      entry.deadlineMs = Math.max(entry.deadlineMs, confirmedMs + this.#timeoutMs)
+    }
+  }
+
   #dropDone(): void {
     this.#free = this.#free.filter(isPending)
     this.#unplaced = this.#unplaced.filter(isPending)
     for (const queue of this.#queues) queue.waiting = queue.waiting.filter(isPending)
   }
+}
+
+function hasRoomFor({ batches, singles, keys }: Queue, { isAlone, orderKey }: Entry): boolean {
+  if (!isAlone) return batches === 0 && keys.size === 0
+  return singles < MAX_SINGLES && (orderKey === undefined || (batches === 0 && !keys.has(orderKey)))
 }
 
 function requestFor(topic: string, { brokerName, queueId }: Queue, batch: Entry[]): Request {
