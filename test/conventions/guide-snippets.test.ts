@@ -20,7 +20,7 @@ function straySnippets(guide, sources) {
 
 for (const page of readdirSync(`${ROOT}/docs/develop`)) {
   test(`the snippets of ${page} are in its example`, () => {
-    const directory = `${ROOT}/examples/clients/${basename(page, '.md')}`
+    const directory = `${ROOT}/examples/clients/${basename(page, '.md').replace('nodejs-grpc', 'nodejs')}`
     const sources = readdirSync(directory)
       .filter((name) => /\.(java|js|go|py|php|xml|properties)$/.test(name))
       .map((name) => readFileSync(`${directory}/${name}`, 'utf8'))

@@ -33,11 +33,6 @@ export function guideOf(name: string): string {
   return readFileSync(join(ROOT, 'docs', 'develop', `${name}.md`), 'utf8')
 }
 
-/** 0: the part about RingLedger's own client. 1: that about Apache's. */
-export function nodeSectionOf(guide: string, at: 0 | 1): string {
-  return guide.split("## Apache's gRPC client")[at] ?? ''
-}
-
 /** Every program prints the same lines. `output` is shown if it has not. */
 export function assertAllReceived(lines: readonly string[], output: string): void {
   const received = lines.filter((line) => line.startsWith('received '))

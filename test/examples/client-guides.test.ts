@@ -18,7 +18,6 @@ import {
   java4Example,
   javaExample,
   nodeExample,
-  nodeSectionOf,
 } from './client-examples.ts'
 
 const cluster = useCluster({
@@ -72,13 +71,12 @@ describe('ordered, delayed, committed and retried messages arrive', { concurrenc
   test('java guide with the client 4.5.2', { skip: missingTools('java', 'mvn') }, (context) =>
     checkGuide(context, 'java', java4Example(cluster().directory), forJava4),
   )
-  const sectionOf = (at) => (guide) => nodeSectionOf(guide, at)
   test('nodejs guide', (context) => {
     const program = { command: process.execPath, args: ['messaging.js'] }
-    return checkGuide(context, 'nodejs', program, sectionOf(0))
+    return checkGuide(context, 'nodejs', program)
   })
   test("nodejs guide with Apache's client", (context) =>
-    checkGuide(context, 'nodejs', nodeExample(cluster().directory), sectionOf(1)))
+    checkGuide(context, 'nodejs', nodeExample(cluster().directory), () => guideOf('nodejs-grpc')))
   test('go guide', { skip: missingTools('go') }, (context) =>
     checkGuide(context, 'go', goExample()),
   )

@@ -13,7 +13,6 @@ import {
   guideOf,
   javaExample,
   nodeExample,
-  nodeSectionOf,
 } from './client-examples.ts'
 
 export interface SecuredExample {
@@ -129,14 +128,14 @@ export function securedExamples(tlsOptions: readonly string[]): SecuredExample[]
     ...java,
     {
       name: 'messaging',
-      guide: nodeSectionOf(guideOf('nodejs'), 0),
+      guide: guideOf('nodejs'),
       consumerGroups: ['billing', 'shipping'],
       program: { command: 'node', args: ['messaging.js'], env },
       sources: node,
     },
     {
       name: 'nodejs-grpc',
-      guide: nodeSectionOf(guideOf('nodejs'), 1),
+      guide: guideOf('nodejs-grpc'),
       consumerGroups: ['node-events', 'node-orders'],
       program: { ...nodeExample(HOME, node), env },
       sources: node,

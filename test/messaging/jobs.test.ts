@@ -5,7 +5,6 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { after, before, describe, test } from 'node:test'
-import { setImmediate as nextTurn } from 'node:timers/promises'
 import { randomBetween, seededRandom } from '@ringledger/base'
 import { RetryAfter, Unrecoverable } from '@ringledger/messaging'
 import { decodeMessage, msgTotalSize, PropertyName, RequestCode } from '@ringledger/protocol'
@@ -21,6 +20,7 @@ const ORDERS = {
   queue: { consumeMessageOrderly: true },
   key: { consumeMessageOrderly: true, attributes: { '+order.level': 'key' } },
 }
+const nextTurn = () => new Promise(setImmediate)
 const site = new Site()
 let cluster: Cluster
 
@@ -34,9 +34,13 @@ before(async () => {
 })
 after(() => cluster.stop())
 
+function compute(forMs: number): void {
+  for (const untilMs = performance.now() + forMs; performance.now() < untilMs;);
+}
+
 async function work(die: number, signal: AbortSignal): Promise<void> {
   if (die < 0.5) await nextTurn()
-  if (die < 0.03) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 25)
+  if (die < 0.03) compute(25)
   else if (die < 0.06 && !signal.aborted) await once(signal, 'abort')
   else if (die < 0.08) throw new Unrecoverable('never')
   else if (die < 0.14) throw new RetryAfter(20)

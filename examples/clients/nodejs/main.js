@@ -1,4 +1,4 @@
-// Sends and consumes each type of message once. See docs/develop/nodejs.md.
+// Sends and consumes each type of message once. See docs/develop/nodejs-grpc.md.
 import { ConsumeResult, Producer, PushConsumer, SimpleConsumer } from 'rocketmq-client-nodejs'
 import definitions from 'rocketmq-client-nodejs/proto/apache/rocketmq/v2/definition_pb.js'
 

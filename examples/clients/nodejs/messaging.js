@@ -45,7 +45,7 @@ const consumer = events.consume({ group: 'billing', concurrency: 32 }, async (me
   await handle(message.value.text, message)
 })
 
-for await (const message of orders.receive({ group: 'shipping' })) {
+for await (const message of orders.receive({ group: 'shipping', order: 'key' })) {
   await handle(message.value, message)
   message.ack()
 }

@@ -12,6 +12,10 @@ const range = (count) => Array.from({ length: count }, (_, at) => at)
 const isSend = ({ ext }) => ext.b !== undefined
 const bodies = ({ log }) => log.map(({ body }) => JSON.parse(body))
 
+function compute(forMs: number): void {
+  for (const untilMs = performance.now() + forMs; performance.now() < untilMs;);
+}
+
 async function open(t, options = {}, groupCount = 1) {
   const cluster = new FakeCluster(groupCount)
   const nameServers = await cluster.start()
@@ -144,7 +148,7 @@ describe('sending', { concurrency: true }, () => {
 
   test('sendAll outlasts the timeout while its queue moves', async (t) => {
     const { topic, cluster, group } = await open(t, { sendTimeoutMs: 2_000 })
-    group.fault = () => void Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 25)
+    group.fault = () => compute(25)
     await topic.sendAll(range(100), (n) => ({ orderKey: 'a', id: `row-${n}` }))
     assert.deepEqual(bodies(cluster), range(100))
   })
@@ -246,7 +250,7 @@ describe('consuming', { concurrency: true }, () => {
     const unacknowledged = []
     topic.consume({ group: 'g', concurrency: 24 }, () => {
       unacknowledged.push(cluster.log.filter(({ isAcknowledged }) => !isAcknowledged).length)
-      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 25)
+      compute(25)
     })
     await drained(cluster)
     assert.ok(unacknowledged.at(-1) < 24, `${unacknowledged}`)
@@ -258,7 +262,7 @@ describe('consuming', { concurrency: true }, () => {
     group.fault = (request) => {
       if (request.code !== RequestCode.POP_MESSAGE || cluster.popTime > 0) return undefined
       const response = group.serve(request)
-      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1_050)
+      compute(1_050)
       return response
     }
     for await (const { attempt, ack } of topic.receive({ group: 'g', invisibleMs: 1_000 })) {

@@ -6,6 +6,7 @@
 import { randomUUID } from 'node:crypto'
 import { performance } from 'node:perf_hooks'
 import { setImmediate } from 'node:timers'
+import { shellWord } from '@ringledger/base'
 import {
   checkMessage,
   decodeMessage,
@@ -268,8 +269,8 @@ export class Source {
       throw new MessagingError('BAD_CONFIG', text)
     }
     if (this.#order === undefined || level === this.#order || level === 'queue') return
-    const options = `-g ${consumerGroup} -o true --attributes +order.level=${this.#order}`
-    const text = `the consumer group ${consumerGroup} does not keep the ${this.#order} order on ${this.brokerName}; set it with mqadmin updateSubGroup ${options}`
+    const command = `mqadmin updateSubGroup -g ${shellWord(consumerGroup)} -o true --attributes +order.level=${shellWord(this.#order)}`
+    const text = `the consumer group ${consumerGroup} does not keep the ${this.#order} order on ${this.brokerName}; set it with ${command}, and -c for the cluster`
     throw new MessagingError('BAD_CONFIG', text)
   }
 
