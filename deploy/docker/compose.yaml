@@ -2,8 +2,8 @@
 # and containers reach this machine, not 127.0.0.1:
 #   HOST_IP=192.168.1.10 docker compose --env-file ~/ringledger.env -f deploy/docker/compose.yaml up
 # That file has ADMIN_SECRET and NODE_SECRET (docs/operate/containers.md). Clients use the name server $HOST_IP:9876 and a
-# user's keys. A Prometheus in this file finds metrics at broker-0:5557, broker-1:5557 and broker-2:5557.
-# WITNESS=n2 makes broker-2 a witness.
+# user's keys. A Prometheus in this file finds metrics at broker-0:5557, broker-1:5557 and broker-2:5557, with the
+# token in METRICS_TOKEN. WITNESS=n2 makes broker-2 a witness.
 name: ringledger
 
 # A file, because every user of the machine can read command lines.
@@ -21,6 +21,7 @@ x-broker: &broker
   stop_grace_period: 60s
   depends_on: [namesrv]
   configs: [users]
+  environment: ["RINGLEDGER_METRICS_TOKEN=${METRICS_TOKEN:-}"]
   healthcheck:
     test:
       [

@@ -93,6 +93,8 @@ spec:
             # The Service sends new connections to a terminating pod until every node has seen the change.
             - --stop-delay=3000
           env:
+            - name: RINGLEDGER_METRICS_TOKEN
+              valueFrom: { secretKeyRef: { name: ringledger, key: metrics-token, optional: true } }
             - name: POD_NAMESPACE
               valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
           ports:

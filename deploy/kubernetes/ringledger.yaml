@@ -202,6 +202,8 @@ spec:
             - metricsPromExporterPort=5557
             - groupAddress=ringledger-group.$(POD_NAMESPACE).svc:10901
           env:
+            - name: RINGLEDGER_METRICS_TOKEN
+              valueFrom: { secretKeyRef: { name: ringledger, key: metrics-token, optional: true } }
             - name: POD_NAMESPACE
               valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
           ports:

@@ -28,7 +28,8 @@ const FIRST_USERS: Settings = {
   innerClientAuthenticationCredentials: JSON.stringify(NODE),
 }
 const PERMISSIONS: Settings = { authenticationEnabled: 'true', authorizationEnabled: 'true' }
-const ONLY_TLS: Settings = { 'tls.server.mode': 'enforcing' }
+/** The name server generates its certificate. */
+const ONLY_TLS: Settings = { 'tls.server.mode': 'enforcing', 'tls.client.authServer': 'false' }
 const TOPIC = 'Orders'
 const GROUP = 'shop-group'
 const QUEUES = 4
@@ -119,7 +120,6 @@ function certificate({ directory }: Cluster): Settings {
     'tls.test.mode.enable': 'false',
     'tls.server.certPath': join(directory, 'server.pem'),
     'tls.server.keyPath': join(directory, 'server.key'),
-    'tls.client.trustCertPath': join(directory, 'server.pem'),
   }
 }
 

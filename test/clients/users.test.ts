@@ -22,27 +22,32 @@ const SHOP = { user: 'shop', secret: 'shop-secret' }
 /** ali-ons does not tell that its heartbeat was rejected, but that its group has no members. */
 const NO_RIGHT = /code: 16|MQClientException CODE: 1 .*no consumer/i
 
+const USERS = {
+  authenticationEnabled: 'true',
+  initAuthenticationUser: JSON.stringify({ username: 'admin', password: ADMIN.secretKey }),
+  innerClientAuthenticationCredentials: JSON.stringify(NODE),
+}
+const READER = { accessKey: 'reader', secretKey: 'reader-secret' }
+
 const cluster = useCluster({
   nodes: 3,
-  settings: {
-    ...STEADY_LEADER,
-    authenticationEnabled: 'true',
-    authorizationEnabled: 'true',
-    initAuthenticationUser: JSON.stringify({ username: 'admin', password: ADMIN.secretKey }),
-    innerClientAuthenticationCredentials: JSON.stringify(NODE),
-  },
+  settings: { ...STEADY_LEADER, ...USERS, authorizationEnabled: 'true' },
+  nameServerSettings: USERS,
 })
 const newest = useDriver(cluster, (home) => signingClient('5.4.0', home))
 const older = useDriver(cluster, (home) => signingClient('4.9.4', home))
 const go = useDriver(cluster, goClient)
 const aliOns = useDriver(cluster, aliOnsClient)
-const realAdmin = useDriver(cluster, (home) => {
-  mkdirSync(join(home, 'conf'))
-  const tools = `accessKey: ${ADMIN.accessKey}\nsecretKey: ${ADMIN.secretKey}\n`
-  writeFileSync(join(home, 'conf', 'tools.yml'), tools)
-  const program = javaAdmin(home)
-  return { ...program, args: [`-Drocketmq.home.dir=${home}`, ...program.args] }
-})
+const realAdminOf = ({ accessKey, secretKey }) =>
+  useDriver(cluster, (home) => {
+    mkdirSync(join(home, 'conf'))
+    const tools = `accessKey: ${accessKey}\nsecretKey: ${secretKey}\n`
+    writeFileSync(join(home, 'conf', 'tools.yml'), tools)
+    const program = javaAdmin(home)
+    return { ...program, args: [`-Drocketmq.home.dir=${home}`, ...program.args] }
+  })
+const realAdmin = realAdminOf(ADMIN)
+const realReader = realAdminOf(READER)
 
 /** Our own mqadmin, signed. */
 function own(...words: string[]): Promise<string> {
@@ -67,6 +72,21 @@ async function stored(topic: string): Promise<number> {
   }
   return count
 }
+
+test('the name server lists topics for every user of the brokers, and for nobody else', {
+  skip,
+}, async () => {
+  const { nameServer } = cluster()
+  const onCluster = ['-c', CLUSTER_NAME]
+  await own('updateTopic', ...onCluster, '-t', 'Payroll', '-r', '1', '-w', '1')
+  await own('createUser', ...onCluster, '-u', READER.accessKey, '-p', READER.secretKey)
+  assert.match(await mqadminAt(cluster(), ['topicList'], READER), /Payroll/)
+  const { output } = await realReader().say('admin', ['topicList', '-n', nameServer])
+  assert.match(String(output), /Payroll/)
+  await own('deleteUser', ...onCluster, '-u', READER.accessKey)
+  await assert.rejects(mqadminAt(cluster(), ['topicList'], READER), /User:reader is not found/)
+  await assert.rejects(mqadminAt(cluster(), ['topicList']), /requires authentication/)
+})
 
 test('signed gRPC sends are stored once, and only while their user may send', async (t) => {
   const [topic, onCluster] = ['Events', ['-c', CLUSTER_NAME]]

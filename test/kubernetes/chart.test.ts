@@ -147,8 +147,29 @@ describe('the chart', { skip: missingTools('helm') }, () => {
     assert.equal(find('Deployment', 'mq-console'), undefined)
     const files = Object.values(find('Secret', 'mq').data).map(atob)
     assert.doesNotMatch(files.join(), /authentication|SECRET/i)
+    for (const name of ['mq-solo', 'mq-namesrv']) {
+      const [{ command }] = find('StatefulSet', name).spec.template.spec.containers
+      assert.ok(command.includes('allowAnonymous=true'))
+    }
     const [settings] = find('Pod', 'mq-test').spec.volumes
     for (const { key } of settings.secret.items ?? []) assert.ok(find('Secret', 'mq').data[key])
+  })
+
+  test('gives Prometheus the token that every metrics port requires', () => {
+    const enabled = { enabled: true }
+    const find = render({ monitoring: { serviceMonitor: true }, relay: enabled, sqs: enabled })
+    const { credentials } = find('ServiceMonitor', 'mq').spec.endpoints[0].authorization
+    assert.match(atob(find('Secret', credentials.name).data[credentials.key]), /^\w{24}$/)
+    const servers = [
+      find('StatefulSet', 'mq'),
+      find('Deployment', 'mq-relay'),
+      find('Deployment', 'mq-sqs'),
+    ]
+    for (const { spec } of servers) {
+      const { env } = spec.template.spec.containers[0]
+      const { valueFrom } = env.find(({ name }) => name === 'RINGLEDGER_METRICS_TOKEN')
+      assert.deepEqual(valueFrom.secretKeyRef, { ...credentials, optional: true })
+    }
   })
 
   test('gives the Prometheus Operator the alert rules and the metrics port', () => {

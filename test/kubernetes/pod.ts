@@ -170,7 +170,7 @@ export class Pod {
     if (valueFrom === undefined) return value
     const { fieldRef, secretKeyRef } = valueFrom
     if (fieldRef) return this.#pod.metadata[fieldRef.fieldPath.replace('metadata.', '')]
-    return atob((await this.#get('secrets', secretKeyRef.name)).data[secretKeyRef.key])
+    return atob((await this.#get('secrets', secretKeyRef.name)).data[secretKeyRef.key] ?? '')
   }
 
   /** Returns its directory. Unlike the kubelet, this does not update the files of a Secret. */

@@ -142,6 +142,14 @@ resources:
 {{- end }}
 {{- end }}
 
+{{/* The variable with the token of a metrics port. Takes the root. An existingSecret may lack the key. */}}
+{{- define "ringledger.metricsToken" -}}
+{{- if .Values.auth.enabled }}
+- name: RINGLEDGER_METRICS_TOKEN
+  valueFrom: { secretKeyRef: { name: {{ .Values.existingSecret | default .Release.Name }}, key: metrics-token, optional: true } }
+{{- end }}
+{{- end }}
+
 {{/* The mounts of ringledger.volumes. Takes a list of the root and a role. */}}
 {{- define "ringledger.mounts" -}}
 {{- $tls := (first .).Values.tls -}}

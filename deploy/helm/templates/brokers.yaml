@@ -72,6 +72,7 @@
             - brokerIP1=$(POD_IP)
             {{- end }}
           env:
+            {{- with include "ringledger.metricsToken" $root }}{{ trim . | nindent 12 }}{{ end }}
             {{- include "ringledger.env" $role | nindent 12 }}
             {{- if $root.Values.ipv6 }}
             - name: POD_IP

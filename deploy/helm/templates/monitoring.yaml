@@ -22,6 +22,10 @@ spec:
           {{- end }}
   endpoints:
     - port: metrics
+      {{- if .Values.auth.enabled }}
+      authorization:
+        credentials: { name: {{ .Values.existingSecret | default .Release.Name }}, key: metrics-token }
+      {{- end }}
       relabelings:
         # A pod keeps its name but not its address.
         - { action: replace, targetLabel: instance, sourceLabels: [__meta_kubernetes_pod_name] }

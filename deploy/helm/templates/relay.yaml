@@ -49,6 +49,7 @@ spec:
             # The Service sends new connections to a terminating pod until every node has seen the change.
             - --stop-delay=3000
           env:
+            {{- with include "ringledger.metricsToken" $ }}{{ trim . | nindent 12 }}{{ end }}
             {{- include "ringledger.env" $role | nindent 12 }}
           ports:
             - { name: group, containerPort: 10901 }

@@ -2,6 +2,7 @@
 {{- $credentials := printf "%s-credentials" .Release.Name }}
 {{- $admin := include "ringledger.password" (list . $credentials "admin") }}
 {{- $node := include "ringledger.password" (list . $credentials "node") }}
+{{- $metrics := include "ringledger.password" (list . $credentials "metrics") }}
 {{- $users := dict }}
 {{- if .Values.auth.enabled }}
 {{- $users = dict
@@ -17,6 +18,7 @@ metadata:
 data:
   admin: {{ b64enc $admin }}
   node: {{ b64enc $node }}
+  metrics: {{ b64enc $metrics }}
 ---
 {{- end }}
 apiVersion: v1
@@ -48,6 +50,9 @@ data:
   {{ .file }}: {{ include "ringledger.properties" (mergeOverwrite $own $users .settings) | printf "%s\n" | b64enc }}
   {{- end }}
   namesrv.conf: {{ include "ringledger.properties" $users | printf "%s\n" | b64enc }}
+  {{- if .Values.auth.enabled }}
+  metrics-token: {{ b64enc $metrics }}
+  {{- end }}
   {{- $keys := ternary (printf " ROCKETMQ_ACCESS_KEY=admin ROCKETMQ_SECRET_KEY=%s" (replace "'" "'\\''" $admin | squote)) "" .Values.auth.enabled }}
   admin.env: {{ printf "export NAMESRV_ADDR='%s'%s\n" $nameServers $keys | b64enc }}
 {{- end }}

@@ -47,6 +47,7 @@ spec:
             - {{ printf "--public-url=%s" . | quote }}
             {{- end }}
           env:
+            {{- with include "ringledger.metricsToken" $ }}{{ trim . | nindent 12 }}{{ end }}
             {{- include "ringledger.env" $role | nindent 12 }}
           ports:
             - { name: sqs, containerPort: 9324 }

@@ -17,6 +17,7 @@ import {
   readSettings,
   splitList,
 } from '@ringledger/base'
+import { type MetricsAccess, metricsAccessOf } from '@ringledger/network'
 import type { NodeSettings } from '@ringledger/settings'
 import {
   accessOf,
@@ -111,7 +112,7 @@ export function readBrokerConfig(
   const isPortNamed = writtenEntry(source, 'metricsPromExporterPort') !== undefined
   const settings = {
     ...toSettings(keys, effective, environment),
-    ...metricsOf(keys, isPortNamed),
+    ...metricsOf(keys, isPortNamed, scrapeAccessOf(keys, environment)),
     ...originOf(source),
     ...aclPathsOf(keys, environment, read.lines.get('aclEnable') ?? 0, remarks),
     tls,
@@ -123,6 +124,15 @@ export function readBrokerConfig(
   const shown = new Map([...effective, ...writtenTls(entries)])
   const warnings = formatRemarks(source, remarks.warnings)
   return { settings, warnings, effective: shown, note: loopbackNote(given, source) }
+}
+
+function scrapeAccessOf(keys: BrokerKeys, { variables }: ConfigEnvironment): MetricsAccess {
+  const hasUsers = keys.authenticationEnabled || keys.aclEnable
+  return metricsAccessOf(
+    { host: keys.metricsPromExporterHost, hasUsers },
+    variables,
+    keys.metricsToken,
+  )
 }
 
 /** Defaults that depend on the machine or on other keys. */

@@ -111,6 +111,7 @@ export function loadNameServerConfig(
       ...(configFile !== undefined && { configStorePath: configFile }),
       commandLineKeys,
       tls: tls.server,
+      brokerTls: tls.client,
     },
     warnings: formatRemarks(source, remarks.warnings),
     effective: new Map([...formatSettings(schema, keys), ...writtenTls(entries)]),

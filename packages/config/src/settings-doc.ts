@@ -98,7 +98,7 @@ ${TABLE_HEAD}`
 /** The name server shares these settings with the broker, but they mean less there. */
 const NAME_SERVER_MEANINGS: Readonly<Record<string, string>> = {
   authenticationEnabled:
-    'Accept registrations and other changes only from the users below. Everybody may read routes (docs/operate/security.md#name-servers). RingLedger only.',
+    'Accept registrations and other changes only from the users below, and list topics only for users. Everybody may read routes (docs/operate/security.md#name-servers). RingLedger only.',
   initAuthenticationUser: 'The administrator, `{"username":"…","password":"…"}`.',
 }
 

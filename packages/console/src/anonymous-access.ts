@@ -1,6 +1,6 @@
 /**
- * Decides whether visitors who have not signed in may use the console. Name servers list topics,
- * and through retry topics also consumer groups, without authentication, so the brokers decide.
+ * Decides whether visitors who have not signed in may use the console. A name server without users
+ * lists topics, and through retry topics also consumer groups, for all, so the brokers decide.
  * Invariant: no name is shown before a broker has accepted such a visitor.
  */
 

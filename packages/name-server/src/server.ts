@@ -27,6 +27,7 @@ import {
   type Connection,
   RemotingListener,
   type RemotingListenerOptions,
+  type TlsClientSettings,
   type TlsServerSettings,
 } from '@ringledger/network'
 import {
@@ -42,6 +43,7 @@ import {
   ResponseCode,
   requestName,
 } from '@ringledger/protocol'
+import { BrokerUsers } from './broker-users.ts'
 import {
   liveSchema,
   NAME_SERVER_BLACK_LIST,
@@ -57,7 +59,7 @@ import { type Log, silentLog } from './log.ts'
 import { isTopicName } from './names.ts'
 import { DEFAULT_ROUTE_LIMITS, type RouteLimits, Routes } from './routes.ts'
 import { SettingsStore } from './settings-store.ts'
-import { signatureProblem } from './signatures.ts'
+import { isOpenToAll, mayBeOfBrokerUser, signatureProblem } from './signatures.ts'
 import { SupersededGroups } from './superseded-groups.ts'
 import { systemTimers, type Timers } from './timers.ts'
 import { WaitingRoutes } from './waiting-routes.ts'
@@ -84,7 +86,9 @@ export interface NameServerOptions {
   limits?: RouteLimits
   /** Absent: all connections use plaintext. */
   tls?: TlsServerSettings
-  /** Only these may change anything. Absent: everybody. */
+  /** For the brokers, which verify the signatures of their users. Absent: plaintext. */
+  brokerTls?: TlsClientSettings | undefined
+  /** Only these may change anything, and lists need a user. Absent: everybody may do everything. */
   users?: readonly Credentials[] | undefined
   /** Called after each registration request of a broker, which may have changed the routes. */
   onRegistered?: () => void
@@ -124,6 +128,7 @@ class NameServer implements RunningNameServer {
   readonly #listener: RemotingListener
   readonly #connections = new Map<number, Connection>()
   readonly #waitingRoutes: WaitingRoutes
+  readonly #brokerUsers: BrokerUsers
   readonly #onRegistered: (() => void) | undefined
   readonly #onMissingTopic: NameServerOptions['onMissingTopic']
   /** For lines that any client can cause. */
@@ -168,6 +173,7 @@ class NameServer implements RunningNameServer {
       ],
     }
     this.#waitingRoutes = new WaitingRoutes(this.#timers, this.#context)
+    this.#brokerUsers = new BrokerUsers(this.#context.routes, options.brokerTls)
     this.#listener = new RemotingListener(
       {
         onFrame: (connection, buffer, start, end) => this.#onFrame(connection, buffer, start, end),
@@ -192,7 +198,7 @@ class NameServer implements RunningNameServer {
     this.#closing = true
     this.#cancelScan()
     this.#waitingRoutes.close()
-    await this.#listener.close()
+    await Promise.all([this.#listener.close(), this.#brokerUsers.close()])
     this.#lines.close()
   }
 
@@ -251,9 +257,38 @@ class NameServer implements RunningNameServer {
       this.#sendRoute({ ...request, body: NO_BODY }, connection, receivedMs)
       return
     }
+    const problem = isOpenToAll(request)
+      ? undefined
+      : signatureProblem(request, this.#context.users)
+    if (problem !== undefined) {
+      this.#serveOtherUser(request, connection, problem, receivedMs)
+      return
+    }
     this.#reply(request, connection, receivedMs)
     if (request.code === RequestCode.REGISTER_BROKER) this.#waitingRoutes.onRegistered()
     if (REGISTRATIONS.has(request.code)) this.#onRegistered?.()
+  }
+
+  /** `problem` says why none of this name server's own users has signed the request. */
+  #serveOtherUser(
+    request: RemotingCommand,
+    connection: Connection,
+    problem: string,
+    receivedMs?: number,
+  ): void {
+    if (!mayBeOfBrokerUser(request)) {
+      const rejection = { code: ResponseCode.NO_PERMISSION, remark: problem }
+      this.#reply(request, connection, receivedMs, rejection)
+      return
+    }
+    void this.#brokerUsers
+      .rejectionOf(request)
+      .then((rejection) => {
+        if (this.#connections.has(connection.id)) {
+          this.#reply(request, connection, receivedMs, rejection)
+        }
+      })
+      .catch((error) => connection.fail(error))
   }
 
   #sendRoute(request: RemotingCommand, connection: Connection, receivedMs?: number): void {
@@ -280,8 +315,13 @@ class NameServer implements RunningNameServer {
   }
 
   /** `receivedMs` is set only while debug output is on. */
-  #reply(request: RemotingCommand, connection: Connection, receivedMs?: number): void {
-    const reply = this.#dispatch(request, connection)
+  #reply(
+    request: RemotingCommand,
+    connection: Connection,
+    receivedMs?: number,
+    rejection?: Reply,
+  ): void {
+    const reply = this.#dispatch(request, connection, rejection)
     if (receivedMs !== undefined) {
       this.#debug.request({
         request: requestName(request.code),
@@ -296,15 +336,17 @@ class NameServer implements RunningNameServer {
     )
   }
 
-  #dispatch(request: RemotingCommand, connection: Connection): Reply {
+  #dispatch(request: RemotingCommand, connection: Connection, rejection?: Reply): Reply {
     const handler = handlers.get(request.code)
     if (handler === undefined) {
       const remark = ` request type ${request.code} not supported`
       return { code: ResponseCode.REQUEST_CODE_NOT_SUPPORTED, remark }
     }
     const { id: connectionId, remoteAddress } = connection
-    const rejection = signatureProblem(request, this.#context.users)
-    if (rejection !== undefined) return this.#reject(request.code, remoteAddress, rejection)
+    if (rejection !== undefined) {
+      this.#logRejection(request.code, remoteAddress, rejection.remark ?? '')
+      return rejection
+    }
     try {
       return handler(request, this.#context, { connectionId, remoteAddress })
     } catch (error) {
@@ -314,11 +356,6 @@ class NameServer implements RunningNameServer {
       else this.#guard.contain(error, `${requestName(request.code)} of ${remoteAddress}`, fields)
       return { code: ResponseCode.SYSTEM_ERROR, remark: reasonOf(error) }
     }
-  }
-
-  #reject(code: number, remote: string, remark: string): Reply {
-    this.#logRejection(code, remote, remark)
-    return { code: ResponseCode.NO_PERMISSION, remark }
   }
 
   #logRejection(code: number, remote: string, reason: string): void {

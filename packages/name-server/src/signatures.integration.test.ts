@@ -1,6 +1,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { signed } from '@ringledger/protocol'
+import {
+  decodeCommand,
+  encodeCommand,
+  isSignedWith,
+  RESPONSE_FLAG,
+  signed,
+} from '@ringledger/protocol'
+import { listening } from '../../network/src/testing.ts'
 import { handlers } from './handlers/index.ts'
 import type { Log } from './log.ts'
 import { RawClient } from './raw-client-fake.ts'
@@ -11,7 +18,8 @@ const NODE = { accessKey: 'node', secretKey: 'node-secret' }
  * Clients need these before they know any broker. 322 is none of them: it keeps the route of a
  * broker alive.
  */
-const OPEN = [101, 105, 106, 206, 219, 224, 304, 311, 312, 313, 901]
+const OPEN = [105, 106, 901]
+const FOR_USERS = [101, 206, 219, 224, 304, 311, 312, 313]
 const BROKER = {
   ...{ brokerName: 'b', clusterName: 'c', brokerAddr: '127.0.0.1:1', haServerAddr: '127.0.0.1:2' },
   brokerId: 0,
@@ -35,7 +43,8 @@ test('a protected name server takes changes only from its users, and serves rout
     assert.equal(unsigned.code !== 16, isOpen, `request ${code}`)
     for (const credentials of [stranger, { ...NODE, secretKey: 'wrong-secret' }]) {
       const rejected = await client.request(signed({ code }, credentials))
-      assert.equal(rejected.code !== 16, isOpen, `request ${code}`)
+      if (FOR_USERS.includes(code)) assert.match(rejected.remark, /no broker is registered/)
+      else assert.equal(rejected.code !== 16, isOpen, `request ${code}`)
     }
   }
   assert.notEqual((await client.request({ code: 106 })).body.includes('127.0.0.1:1'), true)
@@ -46,6 +55,62 @@ test('a protected name server takes changes only from its users, and serves rout
   assert.equal(told.length, 1, lines.join('\n'))
   assert.match(told[0] ?? '', /^rejected a request .*"request":"PUT_KV_CONFIG \(100\)"/)
   assert.doesNotMatch(lines.join(), /secret/)
+})
+
+/** A name server with users, and a master and a follower that respond as `respond` says. */
+async function withBrokers(t, respond) {
+  const server = await runNameServer({ listenPort: 0, host: '127.0.0.1', users: [NODE] })
+  t.after(() => server.close())
+  const client = await RawClient.connect(server.port)
+  t.after(() => client.close())
+  for (const brokerId of [0, 1]) {
+    const { port } = await listening(t, {
+      onFrame(connection, buffer, start, end) {
+        const request = decodeCommand(buffer.subarray(start, end))
+        const response = { ...respond(request, brokerId), opaque: request.opaque }
+        connection.outbox.write(encodeCommand({ ...response, flag: RESPONSE_FLAG }))
+      },
+    })
+    const ext = { ...BROKER, brokerId, brokerAddr: `127.0.0.1:${port}` }
+    assert.equal((await client.request(signed({ code: 103, ext }, NODE))).code, 0)
+  }
+  return client
+}
+
+const SHOP = { accessKey: 'shop', secretKey: 'shop-secret' }
+const VERIFIED = { code: 0, ext: { signedBy: 'shop' } }
+const REJECTED = { code: 16, remark: 'check signature failed.' }
+
+test("a user of the brokers may read lists, but not change or read the name server's settings", async (t) => {
+  const client = await withBrokers(t, (request) =>
+    isSignedWith(SHOP.secretKey, request) ? VERIFIED : REJECTED,
+  )
+  const ext = { cluster: 'c', namespace: 'ORDER_TOPIC_CONFIG', key: 'T' }
+  for (const code of handlers.keys().filter((code) => !OPEN.includes(code))) {
+    const response = await client.request(signed({ code, ext }, SHOP))
+    if (FOR_USERS.includes(code)) assert.ok([0, 22].includes(response.code), `request ${code}`)
+    else assert.equal(response.code, 16, `request ${code}`)
+    const forged = await client.request(signed({ code, ext }, { ...SHOP, secretKey: 'x' }))
+    assert.deepEqual([forged.code, forged.body.length], [16, 0], `request ${code}`)
+  }
+  for (const namespace of ['RINGLEDGER_KNOWN_BROKERS', 'RINGLEDGER_SUPERSEDED']) {
+    assert.notEqual((await client.request({ code: 219, ext: { namespace } })).code, 16)
+  }
+  const limits = { code: 106, ext: { withLimits: 'true' } }
+  assert.equal((await client.request(limits)).ext.limits, undefined)
+  assert.ok((await client.request(signed(limits, NODE))).ext.limits)
+})
+
+test('only a broker that has verified the signature counts, and the master comes first', async (t) => {
+  let responses = []
+  const client = await withBrokers(t, (_request, brokerId) => responses[brokerId])
+  const list = (...given) => {
+    responses = given
+    return client.request(signed({ code: 206 }, SHOP))
+  }
+  assert.match((await list({ code: 0 }, { code: 0 })).remark, /has no authentication/)
+  assert.equal((await list({ code: 0 }, VERIFIED)).code, 0)
+  assert.equal((await list(REJECTED, VERIFIED)).code, 16)
 })
 
 test('logLevel changes at run time, and debug lines name requests without their content', async (t) => {

@@ -3,6 +3,7 @@
  * Invariant: label values may come from users, and are always escaped.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http'
+import { type MetricsAccess, rejectScrape } from './metrics-access.ts'
 
 export const METRICS_CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8'
 
@@ -11,6 +12,7 @@ export type Series = readonly [labels: Readonly<Record<string, string>>, value: 
 export interface Probed {
   /** Undefined: this port serves no metrics. */
   readonly metricsText: (() => string) | undefined
+  readonly access: MetricsAccess | undefined
   /** Why the server is not ready; undefined if it is. */
   problem(): string | undefined
 }
@@ -22,7 +24,10 @@ export function respondToProbe(
   probed: Probed,
 ): void {
   request.resume()
-  const [status, text] = responseTo(request.url?.split('?')[0], probed)
+  const path = request.url?.split('?')[0]
+  const isScrape = path === '/metrics' && probed.metricsText !== undefined
+  if (isScrape && rejectScrape(request, response, probed.access)) return
+  const [status, text] = responseTo(path, probed)
   response.writeHead(status, { 'content-type': METRICS_CONTENT_TYPE }).end(text)
 }
 

@@ -9,6 +9,7 @@ import {
   guardedHttp,
   limitHttpConnections,
   listenAsRelay,
+  type MetricsAccess,
   metricText,
   type PortService,
   respondToProbe,
@@ -72,8 +73,9 @@ export async function serveProbes(
   relay: ProbedRelay,
   endpoint: Endpoint,
   service: PortService,
+  access?: MetricsAccess,
 ): Promise<Server> {
-  const probed = { metricsText: () => metricsOf(relay), problem: () => problemOf(relay) }
+  const probed = { metricsText: () => metricsOf(relay), problem: () => problemOf(relay), access }
   const listener = guardedHttp(relay.guard, (request, response) =>
     respondToProbe(request, response, probed),
   )

@@ -9,9 +9,10 @@ import {
   secretSetting,
   textSetting,
 } from '@ringledger/base'
+import type { MetricsAccess } from '@ringledger/network'
 
 /** Where and how the broker exposes its metrics. */
-export interface MetricsSettings {
+export interface MetricsSettings extends MetricsAccess {
   readonly host: string
   readonly port: number
   /** The port was set explicitly, so the start fails if it is in use. */
@@ -63,6 +64,10 @@ export class MetricsSchema {
     doc: 'Local address of the metrics port; 0.0.0.0 means all. Default: 127.0.0.1, or, as in RocketMQ, reachable at bindAddress if metricsExporterType=PROM is set explicitly.',
     defaultValue: '',
     check: checkBindAddress,
+  })
+  readonly metricsToken: Setting<string> = secretSetting({
+    doc: 'The bearer token with which other hosts read /metrics (docs/operate/metrics.md#access). Default: the environment variable RINGLEDGER_METRICS_TOKEN. Without one, a broker with authentication serves metrics only to its own host. RingLedger only.',
+    defaultValue: '',
   })
   readonly metricsLabel: Setting<string> = pairsSetting(
     'Labels added to every metric: name:value,name:value.',
@@ -138,7 +143,11 @@ export function defaultMetricsHost(bindAddress: string, isTypeNamed: boolean): s
 }
 
 /** `isPortNamed`: metricsPromExporterPort is set explicitly. */
-export function metricsOf(keys: MetricsKeys, isPortNamed: boolean): { metrics?: MetricsSettings } {
+export function metricsOf(
+  keys: MetricsKeys,
+  isPortNamed: boolean,
+  access: MetricsAccess,
+): { metrics?: MetricsSettings } {
   if (keys.metricsExporterType === 'DISABLE') return {}
   const push = pushOf(keys)
   return {
@@ -146,6 +155,7 @@ export function metricsOf(keys: MetricsKeys, isPortNamed: boolean): { metrics?: 
       host: keys.metricsPromExporterHost,
       port: keys.metricsPromExporterPort,
       isPortNamed,
+      ...access,
       labels: pairsOf(keys.metricsLabel, LABEL_NAME),
       maxSeries: keys.metricsOtelCardinalityLimit,
       ...(push === undefined ? {} : { push }),

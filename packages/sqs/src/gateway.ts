@@ -13,7 +13,13 @@ import {
   systemClock,
 } from '@ringledger/base'
 import type { ListenAddress, TlsServerSettings } from '@ringledger/network'
-import { guardedHttp, limitHttpConnections, listenOn, respondToProbe } from '@ringledger/network'
+import {
+  guardedHttp,
+  limitHttpConnections,
+  listenOn,
+  type MetricsAccess,
+  respondToProbe,
+} from '@ringledger/network'
 import type { Services } from './actions/context.ts'
 import { Notices } from './actions/notices.ts'
 import { Access } from './cluster/access.ts'
@@ -31,6 +37,8 @@ export interface GatewayOptions extends ClusterOptions, ListenAddress {
   /** The start of queue URLs, without a final slash. Absent: each request's `Host`. */
   readonly publicUrl?: string | undefined
   readonly metrics?: ListenAddress | undefined
+  /** Absent: only this host may read the metrics. */
+  readonly metricsAccess?: MetricsAccess | undefined
   readonly maxMemoryBytes: number
 }
 
@@ -45,6 +53,7 @@ export class Gateway {
   readonly #context: ExchangeContext
   readonly #port: Port
   readonly #metrics: Server
+  readonly #metricsAccess: MetricsAccess | undefined
   readonly #requestCounts = new Map<string, number>()
 
   private constructor(options: GatewayOptions) {
@@ -71,6 +80,7 @@ export class Gateway {
     const onRequest = guardedHttp(guard, (request, response) => this.#serve(request, response))
     this.#port = new Port(onRequest, { tls, sink, log, guard })
     const onProbe = guardedHttp(guard, (request, response) => this.#probe(request, response, true))
+    this.#metricsAccess = options.metricsAccess
     this.#metrics = createServer(onProbe)
     limitHttpConnections(this.#metrics, MAX_METRICS_CONNECTIONS)
   }
@@ -126,6 +136,7 @@ export class Gateway {
       metricsText({ ...context, port: this.#port, requestCounts: this.#requestCounts })
     respondToProbe(request, response, {
       metricsText: hasMetrics ? text : undefined,
+      access: this.#metricsAccess,
       problem: () =>
         context.isLeaving ? 'this gateway is stopping' : context.services.cluster.problem,
     })

@@ -39,7 +39,7 @@ export class NameServers {
   attachConfigFiles(directory: string): void {
     for (const server of this.#servers) {
       server.configFile = join(directory, `${server.thread.host.address}-namesrv.conf`)
-      writeFileSync(server.configFile, 'orderMessageEnable=true\n')
+      writeFileSync(server.configFile, 'orderMessageEnable=true\nallowAnonymous=true\n')
     }
   }
 

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
+import { get } from 'node:http'
 import { connect, createServer } from 'node:net'
 import { type TestContext, test } from 'node:test'
 import { Guard, InjectedDefect } from '@ringledger/base'
@@ -49,11 +50,25 @@ test('Prometheus gets the text, compressed or not, and probes get their response
   assert.equal((await fetch(`${url}/metrics`, { method: 'POST', body: 'x' })).status, 405)
 })
 
+test('a request for another host name needs the token, except for a probe', async (t) => {
+  const server = new MetricsServer(SOURCE, guard, { token: 'secret' })
+  t.after(() => server.close())
+  const port = await server.listen({ host: HOST, port: 0, isPortNamed: true }, assert.fail)
+  const statusOf = async (path, more = {}) => {
+    const headers = { host: 'mq.example', ...more }
+    const [response] = await once(get({ host: HOST, port, path, headers }), 'response')
+    return response.resume().statusCode
+  }
+  assert.equal(await statusOf('/metrics'), 401)
+  assert.equal(await statusOf('/metrics', { authorization: 'Bearer secret' }), 200)
+  assert.equal(await statusOf('/-/ready'), 200)
+})
+
 for (const [kind, request] of [
   ['silent', ''],
   ['half-written', 'GET /-/ready HTTP/1.1\r\n'],
   ['kept-alive', 'GET /-/ready HTTP/1.1\r\nHost: a\r\n\r\n'],
-  ['waiting', 'GET /metrics HTTP/1.1\r\nHost: a\r\n\r\n'],
+  ['waiting', 'GET /metrics HTTP/1.1\r\nHost: localhost\r\n\r\n'],
 ]) {
   test(`${kind} connections are bounded, and keep no probe out`, async (t) => {
     const url = await listening(t, { ...SOURCE, metrics: () => new Promise(() => {}) })

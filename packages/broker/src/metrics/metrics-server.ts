@@ -11,7 +11,13 @@ import { pipeline } from 'node:stream/promises'
 import { createGunzip } from 'node:zlib'
 import type { Guard } from '@ringledger/base'
 import { type EventLog, LedgerError, systemClock } from '@ringledger/base'
-import { guardedHttp, limitHttpConnections, METRICS_CONTENT_TYPE } from '@ringledger/network'
+import {
+  guardedHttp,
+  limitHttpConnections,
+  METRICS_CONTENT_TYPE,
+  type MetricsAccess,
+  rejectScrape,
+} from '@ringledger/network'
 import { ScrapeResponse, type ScrapeText } from './scrape-response.ts'
 import { ownThreadMs } from './thread-times.ts'
 
@@ -55,10 +61,12 @@ export interface Probes {
 
 export class MetricsServer {
   readonly #source: MetricsSource
+  readonly #access: MetricsAccess | undefined
   readonly #server: Server
   readonly #response: ScrapeResponse
 
-  constructor(source: MetricsSource, guard: Guard) {
+  constructor(source: MetricsSource, guard: Guard, access?: MetricsAccess) {
+    this.#access = access
     this.#source = source
     this.#response = new ScrapeResponse(() => source.metrics(), systemClock, ownThreadMs)
     const listener = guardedHttp(guard, (request, response) => this.#respond(request, response))
@@ -126,10 +134,9 @@ export class MetricsServer {
     respondText(response, status, status === 200 ? 'yes' : this.#source.notLeading())
   }
 
-  async #respondMetrics(
-    { headers, method }: IncomingMessage,
-    response: ServerResponse,
-  ): Promise<void> {
+  async #respondMetrics(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    if (rejectScrape(request, response, this.#access)) return
+    const { headers, method } = request
     response.setHeader('content-type', METRICS_CONTENT_TYPE)
     if (method === 'HEAD') {
       response.end()

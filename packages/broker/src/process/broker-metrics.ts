@@ -55,7 +55,7 @@ export class BrokerMetrics {
       metrics: () => this.#text(),
       ...probes(() => ({ ...dependencies.status(), ...dependencies.probed() })),
     }
-    this.#server = new MetricsServer(source, this.#guard)
+    this.#server = new MetricsServer(source, this.#guard, dependencies.metrics)
   }
 
   /** @throws LedgerError PORT_BUSY */

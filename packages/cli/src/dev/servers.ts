@@ -171,7 +171,9 @@ export class DevServers {
       kvConfigPath,
       settings: { logLevel },
       ...(tls !== undefined && { tls: tls.server }),
-      users: access?.innerCredentials && access.firstUsers,
+      brokerTls: tls?.client,
+      users:
+        access?.authenticationEnabled && access.innerCredentials ? access.firstUsers : undefined,
       log: this.#log,
       onRegistered: () => {
         this.#registration.resolve()

@@ -20,6 +20,8 @@ const DEFAULTS: Readonly<Record<string, string>> = {
   threads: 'folded',
   metricsExporterType: 'DISABLE',
   logLevel: 'warn',
+  // It connects only to its own process.
+  'tls.client.authServer': 'false',
   // There are no other replicas that could connect first.
   foundingWaitMs: '0',
   // Users need no brokers' credentials, because `development` closes the replication port.

@@ -6,7 +6,7 @@ import { eventLogOf, Guard, logEvent, openFileLimit, sinkOf } from '@ringledger/
 import { loadRelayConfig } from '@ringledger/config/relay'
 import { readOverrides } from '@ringledger/config/source'
 import { describeTls } from '@ringledger/config/tls'
-import { isPortShared } from '@ringledger/network'
+import { isPortShared, metricsAccessOf } from '@ringledger/network'
 import type { RelayedGroup } from '@ringledger/relay'
 import {
   MemoryPool,
@@ -92,7 +92,9 @@ async function start(options: RelayOptions, overrides: Record<string, string>): 
   }
   const { metrics } = options
   const service = { name: 'metrics', nameServers: addresses, log }
-  const probes = metrics && (await serveProbes(state, metrics, service))
+  // A relay cannot tell whether the cluster has users. Its metrics name only broker groups.
+  const access = metrics && metricsAccessOf({ ...metrics, hasUsers: false }, process.env)
+  const probes = metrics && (await serveProbes(state, metrics, service, access))
   const close = async (): Promise<void> => {
     // A load balancer must not take a host out whose successor serves.
     if (metrics && (await isPortShared(metrics))) probes?.close()

@@ -5,6 +5,7 @@ import { readOverrides } from '@ringledger/config/source'
 import { loadSqsConfig } from '@ringledger/config/sqs'
 import { describeTls } from '@ringledger/config/tls'
 import { AdminError, credentialsFrom, nameServersFrom, UsageError } from '@ringledger/mqadmin'
+import { metricsAccessOf } from '@ringledger/network'
 import { Gateway } from '@ringledger/sqs'
 import { Command } from 'commander'
 import { announce, closeOnSignals, sayFailure } from '../commands/lifecycle.ts'
@@ -35,6 +36,8 @@ async function start(options: SqsOptions, overrides: Record<string, string>): Pr
   const log = sinkOf(logger)
   sayRelease(logger)
   for (const line of config.warnings) logEvent(log, line, 'config.warning')
+  const { metrics } = options
+  const hasUsers = credentials !== undefined
   const gateway = await Gateway.start({
     nameServers,
     clusterName: options.cluster,
@@ -44,7 +47,8 @@ async function start(options: SqsOptions, overrides: Record<string, string>): Pr
     host: listenAddressFor(options.host, [firstAddress()]),
     port: options.port,
     publicUrl: options.publicUrl,
-    metrics: options.metrics,
+    metrics,
+    metricsAccess: metrics && metricsAccessOf({ ...metrics, hasUsers }, process.env),
     maxMemoryBytes: options.maxMemory * 1024 * 1024,
     log,
   })

@@ -262,7 +262,8 @@ export class Admin {
     const other = 'or use another one with: -n host:port, or NAMESRV_ADDR=host:port'
     return new NoNameServerError(
       `no name server responds at ${addresses.join(';')}${from}: ${failures.join('; ')}`,
-      `${start}\n${other}`,
+      // One with a rejected certificate runs, and its failure has the remedy.
+      failures.some((text) => text.includes('its certificate')) ? other : `${start}\n${other}`,
     )
   }
 }

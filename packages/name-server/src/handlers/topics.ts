@@ -29,6 +29,7 @@ import {
   topicsByFlag,
   topicsOfCluster,
 } from '../route-view.ts'
+import { signatureProblem } from '../signatures.ts'
 import { type Handler, type HandlerContext, type Reply, SUCCESS } from './handler.ts'
 
 const { UNIT, UNIT_SUBSCRIPTION } = TopicSysFlag
@@ -79,10 +80,14 @@ function absentBrokers(
 }
 
 /** 106 GET_BROKER_CLUSTER_INFO */
-export const brokerClusterInfo: Handler = ({ ext, language }, context) => ({
-  ...response(clusterInfo(context.routes, language === 'JAVA')),
-  ...(ext.withLimits === 'true' && { ext: { limits: formatLimitUsages(context.limitUsages()) } }),
-})
+export const brokerClusterInfo: Handler = (request, context) => {
+  const withLimits =
+    request.ext.withLimits === 'true' && signatureProblem(request, context.users) === undefined
+  return {
+    ...response(clusterInfo(context.routes, request.language === 'JAVA')),
+    ...(withLimits && { ext: { limits: formatLimitUsages(context.limitUsages()) } }),
+  }
+}
 
 /** 206 GET_ALL_TOPIC_LIST_FROM_NAMESERVER */
 export const allTopicList: Handler = (_request, context) => {

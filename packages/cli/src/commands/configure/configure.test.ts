@@ -378,13 +378,13 @@ test('text with the syntax of a generated file is rejected in every option, or r
   }
 })
 
-test('a command line of 0.6.0 writes the files that it wrote there', (context) => {
+test('a command line of 0.6.0 writes the same settings, and those for Prometheus', (context) => {
   const { dir } = configure(context, SERVERS, { cluster: 'X' })
   const texts = ['admin.env', 'broker.conf', 'namesrv.conf'].map(
     (name) => `${name}\n${readFileSync(join(dir, name), 'utf8')}`,
   )
   assert.equal(
-    texts.join('').replace(/(password":"|secretKey":"|SECRET_KEY=)[\w-]+/g, '$1'),
+    texts.join('').replace(/(password":"|secretKey":"|SECRET_KEY=|metricsToken=)[\w-]+/g, '$1'),
     [
       'admin.env',
       '# For the shell of an administrator.',
@@ -402,6 +402,8 @@ test('a command line of 0.6.0 writes the files that it wrote there', (context) =
       'initAuthenticationUser={"username":"admin","password":""}',
       'innerClientAuthenticationCredentials={"accessKey":"node","secretKey":""}',
       'authorizationEnabled=true',
+      'metricsToken=',
+      'metricsPromExporterHost=0.0.0.0',
       'namesrv.conf',
       '# Identical on all hosts.',
       'listenPort=9876',

@@ -30,6 +30,7 @@ import {
 } from './folder.ts'
 import { kvConfigPathOf, resourceAdvice, storePathOf, threadSettings } from './host-resources.ts'
 import type { ConfigureOptions } from './options.ts'
+import { scrapeFiles, TOKEN_FILE } from './prometheus.ts'
 import { localRelayEnvironment } from './relay.ts'
 import {
   checkHosts,
@@ -163,10 +164,9 @@ function writeNew(options: ConfigureOptions, files: Files, tls?: Tls): void {
 
 function writeOneSite(servers: readonly string[], options: ConfigureOptions): void {
   const groups = planBrokerGroups(servers, options)
-  const own = [
-    ...serverFiles(servers, groups, options),
-    ...groupAddressFiles(servers, groups, options),
-  ]
+  const ofServers = serverFiles(servers, groups, options)
+  const metricsToken = ofServers.get(TOKEN_FILE)
+  const own = [...ofServers, ...groupAddressFiles(servers, groups, options, metricsToken)]
   const hosts = new Set([...(options.nameServers ?? []), ...servers])
   own.push([HOSTS_FILE, `${[...hosts].join('\n')}\n`])
   const hasTls = options.tls === true
@@ -288,6 +288,7 @@ export function serverFiles(
   const nameServers = nameServersOf(servers, options)
   const admin = { name: 'admin', secret: newSecret() }
   const users = open ? [['allowAnonymous', 'true'] as const] : userSettings(admin)
+  const metricsToken = newSecret()
   const isOnly = groups.length === 1
   const witnessIds = witnessIdsOf(servers, options)
   const files = new Map<string, string>()
@@ -305,7 +306,7 @@ export function serverFiles(
       ...threadSettings(servers, groups.length, options),
       ...portSettings(group, isOnly),
       ...users,
-      ...(open ? [] : [['authorizationEnabled', 'true'] as const]),
+      ...(open ? [] : brokerAccessSettings(metricsToken, options)),
       ...(tls ? REPLICA_TLS : []),
     ])
     const head = headOf(options)
@@ -332,9 +333,20 @@ export function serverFiles(
     variables.push(`ROCKETMQ_ACCESS_KEY=${admin.name}`, `ROCKETMQ_SECRET_KEY=${admin.secret}`)
   }
   if (tls) variables.push(`JAVA_OPT='${JAVA_TLS_OPTIONS}'`)
-  return files
+  files
     .set('namesrv.conf', `# Identical on all hosts.\n${nameServer}`)
     .set('admin.env', `# For the shell of an administrator.\nexport ${variables.join(' ')}\n`)
+  return new Map([...files, ...(open ? [] : scrapeFiles(servers, groups, metricsToken))])
+}
+
+function brokerAccessSettings(metricsToken: string, options: ConfigureOptions): [string, string][] {
+  const settings: [string, string][] = [
+    ['authorizationEnabled', 'true'],
+    ['metricsToken', metricsToken],
+  ]
+  // The lines for a load balancer in front of the replicas have the address already.
+  const isProbed = options.loadBalancer !== undefined && options.relay === undefined
+  return isProbed ? settings : [...settings, ['metricsPromExporterHost', '0.0.0.0']]
 }
 
 /** `admin` is for operators; brokers sign their requests within the cluster as `node`. */

@@ -130,6 +130,7 @@ export function groupAddressFiles(
   servers: readonly string[],
   groups: readonly BrokerGroupPlan[],
   options: SiteOptions,
+  metricsToken?: string,
 ): [string, string][] {
   const { floatingIp, loadBalancer, relay, tls, interface: device } = options
   if (floatingIp !== undefined) return [['keepalived.conf', keepalivedConfig(groups, device)]]
@@ -137,10 +138,13 @@ export function groupAddressFiles(
   const [proxyFrom] = proxiesOf(loadBalancer)
   if (relay !== undefined) {
     const nameServers = nameServersOf(servers, options)
+    // Only a load balancer's probes open the metrics port of a relay to other hosts.
+    const token = loadBalancer && metricsToken ? `RINGLEDGER_METRICS_TOKEN=${metricsToken}\n` : ''
     const files: [string, string][] = [
       [
         tls ? `${RELAY_FOLDER}/relay.env` : 'relay.env',
-        relayEnvironment(groups, nameServers, relay, loadBalancer, tls ? TLS_PATH : undefined),
+        relayEnvironment(groups, nameServers, relay, loadBalancer, tls ? TLS_PATH : undefined) +
+          token,
       ],
     ]
     if (loadBalancer === undefined) return files

@@ -21,6 +21,7 @@ import {
   reject,
 } from './broker-group-plan.ts'
 import { type Keys, keysOf, type ReadFile } from './folder.ts'
+import { scrapeFiles } from './prometheus.ts'
 import {
   DEFAULT_DIRECTORY,
   groupAddressFiles,
@@ -104,9 +105,11 @@ export function standbySiteOf(
       [...new Set(listOf('proxyProtocolFrom')).add(proxy)].sort().join(';'),
     ])
   }
+  const token = primary[0]?.get('metricsToken')
+  const scrape = token ? scrapeFiles(servers, groups, token) : []
   const tls = listOf('tls.config.file').includes(TLS_PATH) ? brokerTlsFilesIn(read) : []
   return {
-    files: new Map([...files, ...tls, ...groupAddressFiles(servers, groups, options)]),
+    files: new Map([...files, ...scrape, ...tls, ...groupAddressFiles(servers, groups, options)]),
     primaryChanges,
     advice: adviceOf(nameServers, listOf('groupAddress')[0], groups[0] as BrokerGroupPlan),
   }

@@ -17,6 +17,7 @@ import {
   TLS_FOLDER,
 } from '../configure/folder.ts'
 import { DATA_DIRECTORY } from '../configure/host-resources.ts'
+import { SCRAPE_FILE, TOKEN_FILE } from '../configure/prometheus.ts'
 import { DEFAULT_DIRECTORY } from '../configure/site-settings.ts'
 import type { InstallHost } from './host.ts'
 import { isLocalRelay, type Roles, rolesOf, servicesOf } from './services.ts'
@@ -116,7 +117,7 @@ function namesIn(folder: string): string[] {
   const key = names.find((name) => ['ca.key', 'peer-ca.key'].includes(basename(name)))
   if (key !== undefined)
     reject(`${join(folder, key)} is the key of a CA, which no host may have: move it away`)
-  const forOthers = [CLIENT_FOLDER, RELAY_FOLDER, HOSTS_FILE]
+  const forOthers = [CLIENT_FOLDER, RELAY_FOLDER, HOSTS_FILE, SCRAPE_FILE, TOKEN_FILE]
   return names.filter((name) => !forOthers.includes(name.split('/')[0] ?? ''))
 }
 

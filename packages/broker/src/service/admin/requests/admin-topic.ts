@@ -279,10 +279,12 @@ export const handleAllTopics: SlicedHandler<'startedAtMs' | 'store' | 'topics'> 
 }
 
 export const handleSystemTopics: Handler<'delayLevelsMs' | 'settings'> = (
-  _request,
+  { caller },
   context,
 ): Response => ({
   code: ResponseCode.SUCCESS,
+  // By this request, a name server has the signature of a user verified.
+  ...(caller && { ext: { signedBy: caller.username } }),
   body: jsonBody({ topicList: [...systemTopicNames(context)] }),
 })
 
