@@ -108,7 +108,7 @@ sqs:
   publicUrl: ""
   resources:
     requests: { cpu: 250m, memory: 256Mi }
-    limits: { memory: 768Mi }
+    limits: { memory: 1Gi }
   podAnnotations: {}
   nodeSelector: {}
   tolerations: []

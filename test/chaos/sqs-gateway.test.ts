@@ -123,7 +123,7 @@ class Run {
       const VisibilityTimeout = choice < 0.15 ? 0 : 2
       const change = { QueueUrl, ReceiptHandle, VisibilityTimeout }
       await this.call(this.worker, 'changeMessageVisibility', change).catch((error) => {
-        if (error.name !== 'MessageNotInflight') throw error
+        if (error.name !== 'InvalidParameterValue') throw error
       })
       if (VisibilityTimeout === 0) return
     }

@@ -50,6 +50,8 @@ import {
   propertiesOf,
 } from '../../packages/sqs/src/actions/messages.ts'
 import { readChange } from '../../packages/sqs/src/actions/queue-attributes.ts'
+import { readHandle as readSqsHandle } from '../../packages/sqs/src/actions/receipts.ts'
+import { nameIn } from '../../packages/sqs/src/cluster/queues.ts'
 import { readJson } from '../../packages/sqs/src/wire/json.ts'
 import { readForm, resultXml } from '../../packages/sqs/src/wire/query.ts'
 import { readRequest } from '../../packages/sqs/src/wire/requests.ts'
@@ -502,6 +504,32 @@ export const PARSERS: Readonly<Record<string, Parser>> = {
         readSignature({ authorization: `AWS4-HMAC-SHA256 Credential=${text}` }, 0),
       )
       assertRejected(() => verifySignature(readSignature(headers, 0), request, 'secret'))
+    }),
+  },
+  'SQS signed headers': {
+    samples: [['a', ';', 'b¤', ',', ' ', '/']],
+    prepare: ofText((text) => {
+      const names = `SignedHeaders=${text.slice(0, 1_000)};host, Signature=${'0'.repeat(64)}`
+      for (const user of ['a', text]) {
+        const authorization = `AWS4-HMAC-SHA256 Credential=${user}/19700101/r/sqs/aws4_request, ${names}`
+        const headers = { host: 'h', a: text, 'x-amz-date': '19700101T000000Z', authorization }
+        const request = {
+          method: 'GET',
+          path: '/',
+          queryString: '',
+          headers,
+          body: Buffer.alloc(0),
+        }
+        assertRejected(() => verifySignature(readSignature(headers, 0), request, 'secret'))
+      }
+    }),
+  },
+  'SQS receipt handles and queue addresses': {
+    samples: [['jobs', ' ', '1', '/', ':', '.fifo']],
+    prepare: ofText((text) => {
+      nameIn(text)
+      const handle = Buffer.from(`jobs x${text}`).toString('base64url')
+      assertRejected(() => readSqsHandle(handle, { name: 'jobs' }))
     }),
   },
   'SQS attributes': {

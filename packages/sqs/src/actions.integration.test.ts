@@ -39,6 +39,7 @@ test('a message returns with its body and attributes, and is gone after its dele
     __SQS: text('{}'),
     TAGS: text('red'),
     KEYS: text('k1 k2'),
+    größe: text('x'),
     bytes: { DataType: 'Binary', BinaryValue: new Uint8Array([0, 1, 255]) },
   }
   const MessageSystemAttributes = { AWSTraceHeader: text('Root=1') }
@@ -66,7 +67,7 @@ test('a message returns with its body and attributes, and is gone after its dele
   assert.equal(again.Attributes[first], got.Attributes[first])
   await fails(
     sqs.changeMessageVisibility({ QueueUrl, ReceiptHandle, VisibilityTimeout: 5 }),
-    'MessageNotInflight',
+    'InvalidParameterValue',
   )
   await sqs.deleteMessage({ QueueUrl, ReceiptHandle })
   assert.deepEqual(await scene.counts(QueueUrl), [0, 1, 0], 'an old handle has no effect')
@@ -123,12 +124,20 @@ test('each entry of a batch has its own outcome', async () => {
     )
   }
   assert.deepEqual(await scene.counts(QueueUrl), [0, 0, 1])
+  await sqs.purgeQueue({ QueueUrl })
+  assert.deepEqual(await scene.counts(QueueUrl), [0, 0, 0])
 })
 
 test('invalid requests get the errors of SQS', async () => {
   const [QueueUrl, fifo] = [await scene.queue('errors'), await scene.queue('errors-2.fifo')]
   const send = (more) => sqs.sendMessage({ QueueUrl, MessageBody: 'x', ...more })
   const batch = (Entries) => sqs.sendMessageBatch({ QueueUrl, Entries })
+  const whole = { MessageBody: 'x', MessageGroupId: 'a', MessageDeduplicationId: 'b' }
+  const fifoBatch = (ids) =>
+    sqs.sendMessageBatch({
+      QueueUrl: fifo,
+      Entries: entriesOf([whole, { MessageBody: 'x', ...ids }]),
+    })
   const create = (Attributes, QueueName = 'other') => sqs.createQueue({ QueueName, Attributes })
   const many = (count, one) => Array.from({ length: count }, (_, at) => one(at))
   const INVALID = 'InvalidParameterValue'
@@ -149,7 +158,14 @@ test('invalid requests get the errors of SQS', async () => {
     ],
     [() => send({ QueueUrl: fifo }), 'MissingParameter', /MessageGroupId/],
     [() => send({ QueueUrl: fifo, MessageGroupId: 'a' }), INVALID, /ContentBased/],
-    [() => send({ QueueUrl: fifo, MessageGroupId: 'a', DelaySeconds: 1 }), INVALID, /DelaySeconds/],
+    [() => send({ QueueUrl: fifo, ...whole, DelaySeconds: 1 }), INVALID, /DelaySeconds/],
+    [() => fifoBatch({ MessageDeduplicationId: 'a' }), 'MissingParameter', /MessageGroupId/],
+    [() => fifoBatch({ MessageGroupId: 'a' }), INVALID, /ContentBased/],
+    [() => create({ FifoQueue: 'false' }), 'InvalidAttributeName'],
+    [
+      () => sqs.getQueueAttributes({ QueueUrl, AttributeNames: ['FifoQueue'] }),
+      'InvalidAttributeName',
+    ],
     [() => batch([]), 'EmptyBatchRequest'],
     [
       () => batch(entriesOf(many(11, () => ({ MessageBody: 'x' })))),
@@ -181,7 +197,7 @@ test('invalid requests get the errors of SQS', async () => {
   ]
   for (const [call, name, message = /./] of cases)
     await assert.rejects(call(), { name, message }, String(call))
-  assert.deepEqual(await scene.counts(QueueUrl), [0, 0, 0])
+  for (const url of [QueueUrl, fifo]) assert.deepEqual(await scene.counts(url), [0, 0, 0])
 })
 
 test('the largest message and the largest attributes pass', async () => {
@@ -202,6 +218,33 @@ test('the largest message and the largest attributes pass', async () => {
   )
 })
 
+test('a standard queue returns a message group, and ignores an attempt id', async () => {
+  const QueueUrl = await scene.queue('tenants')
+  await sqs.sendMessage({ QueueUrl, MessageBody: 'x', MessageGroupId: 'shop' })
+  const [got] = await scene.receive(QueueUrl, 1, { ReceiveRequestAttemptId: 'one' })
+  assert.deepEqual([got.Attributes.MessageGroupId, got.MessageAttributes], ['shop', undefined])
+})
+
+for (const suffix of ['', '.fifo']) {
+  test(`the largest attributes of a${suffix} queue reach its dead-letter queue unchanged`, async () => {
+    const [name, deadName] = ['f', 'd'].map((one) => one.repeat(70 + suffix.length) + suffix)
+    const dead = await scene.queue(deadName)
+    const QueueUrl = await scene.queue(name, { RedrivePolicy: policyOf(deadName, 1) })
+    const ids = { MessageGroupId: 'g'.repeat(128), ...(suffix && { MessageDeduplicationId: 'd' }) }
+    const MessageAttributes = { KEYS: text('k1 k2'), a: text('y'.repeat(31 * 1024 - 14)) }
+    await sqs.sendMessage({ QueueUrl, MessageBody: 'full', MessageAttributes, ...ids })
+    const [first] = await scene.receive(QueueUrl, 1, { VisibilityTimeout: 0 })
+    await countsBecome(QueueUrl, [1, 0, 0])
+    assert.equal((await sqs.receiveMessage({ QueueUrl, VisibilityTimeout: 0 })).Messages, undefined)
+    const [moved] = await scene.receive(dead, 1)
+    for (const got of [first, moved]) {
+      assert.deepEqual(got.MessageAttributes, MessageAttributes)
+      assert.equal(got.Attributes.MessageGroupId, ids.MessageGroupId)
+    }
+    assert.deepEqual(await scene.counts(QueueUrl), [0, 0, 0])
+  })
+}
+
 test('a FIFO queue keeps the order of a batch, and stores a repetition once', async () => {
   const QueueUrl = await scene.queue('ordered.fifo', { ContentBasedDeduplication: 'true' })
   const bodies = ['1', '2', '1', '3']
@@ -216,7 +259,8 @@ test('a FIFO queue keeps the order of a batch, and stores a repetition once', as
     assert.equal((await sqs.receiveMessage({ QueueUrl })).Messages, undefined)
     const [same] = await scene.receive(QueueUrl, 1, attempt)
     assert.equal(same.MessageId, got.MessageId)
-    await sqs.deleteMessage({ QueueUrl, ReceiptHandle: same.ReceiptHandle })
+    assert.equal(same.ReceiptHandle, got.ReceiptHandle)
+    await sqs.deleteMessage({ QueueUrl, ReceiptHandle: got.ReceiptHandle })
   }
   assert.deepEqual(await scene.counts(QueueUrl), [0, 0, 0])
 })

@@ -59,6 +59,8 @@ const HANDLERS: { readonly [Name in Action]: Handler<Name> } = {
 const MAX_BODY_BYTES = 4 * 1_024 * 1_024
 /** The objects of a request, without its body. */
 const REQUEST_BYTES = 8 * 1_024
+/** What a long poll takes beyond that, mostly for its call to a broker. */
+const WAIT_BYTES = 52 * 1_024
 /** A body is held as bytes, as text, and as a call to a broker. */
 const BODY_COPIES = 3
 const TARGET_PREFIX = 'AmazonSQS.'
@@ -76,6 +78,8 @@ export class Exchange implements Claim {
   #action = 'none'
   #caller: Caller | undefined
   #isClosed = false
+  /** Set while the body is being read. */
+  #dropBody: ((error: SqsError) => void) | undefined
 
   constructor(request: IncomingMessage, response: ServerResponse, context: ExchangeContext) {
     this.#request = request
@@ -85,7 +89,8 @@ export class Exchange implements Claim {
   }
 
   evict(): void {
-    this.#request.socket.destroy()
+    if (this.#dropBody === undefined) this.#request.socket.destroy()
+    else this.#dropBody(noMemory())
   }
 
   /** Resolves when the response is sent or the client has left. */
@@ -122,7 +127,11 @@ export class Exchange implements Claim {
     this.#checkSender(needsSignature)
     const signature = needsSignature ? readSignature(headers, Date.now()) : undefined
     if (!memory.take(this, REQUEST_BYTES)) throw noMemory()
-    const body = await this.#readBody()
+    if (needsSignature) memory.unverified.add(this)
+    const body = await this.#readBody().finally(() => {
+      memory.unverified.delete(this)
+      this.#dropBody = undefined
+    })
     let user: User
     if (signature !== undefined) {
       const { accessKey } = signature
@@ -176,12 +185,14 @@ export class Exchange implements Claim {
         // A client chooses the number of chunks, and each is an object.
         const cost = BODY_COPIES * chunk.length + 256
         if (sizeBytes <= MAX_BODY_BYTES && this.#context.memory.take(this, cost)) chunks.push(chunk)
-        else {
-          // The rest is read and dropped, so that the client gets as far as the error.
-          request.off('data', onData).resume()
-          chunks.length = 0
-          reject(sizeBytes > MAX_BODY_BYTES ? tooLarge() : noMemory())
-        }
+        else this.#dropBody?.(sizeBytes > MAX_BODY_BYTES ? tooLarge() : noMemory())
+      }
+      this.#dropBody = (error) => {
+        // The rest is read and dropped, so that the client gets as far as the error.
+        request.off('data', onData).resume()
+        chunks.length = 0
+        this.#context.memory.release(this)
+        reject(error)
       }
       request.on('data', onData).on('end', () => {
         this.transferMs = undefined
@@ -205,6 +216,7 @@ export class Exchange implements Claim {
       user,
       baseUrl: publicUrl ?? `${isSecure ? 'https' : 'http'}://${host}`,
       traceHeader: TRACE_HEADER.test(trace as string) ? (trace as string) : undefined,
+      reserveWait: () => this.#context.memory.takeForWait(this, WAIT_BYTES),
       isGone: this.#isClosed,
     }
   }

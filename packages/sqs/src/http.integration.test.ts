@@ -236,11 +236,34 @@ test('memory is bounded, and returns when clients leave', async () => {
   const [stalled, pipelined] = [dial(gateway), dial(gateway)]
   stalled.write(`${head(100)}Action=`)
   const wait = 'Action=ReceiveMessage&WaitTimeSeconds=20'
-  pipelined.write((head(wait.length, '/0/memory') + wait).repeat(20))
-  await metricBecomes('open_requests', 21, gateway)
+  pipelined.write((head(wait.length, '/0/empty') + wait).repeat(12))
+  await metricBecomes('open_requests', 13, gateway)
+  const isFull = async () => (await scene.metric('memory_bytes', gateway)) > 720 * 1024 || undefined
+  await eventually(isFull, { what: 'the long polls' })
+  // Further ones cannot wait, but get a message that is ready.
+  await small.sendMessage({ QueueUrl, MessageBody: 'ready' })
+  await eventually(async () => (await scene.counts(QueueUrl))[0] || undefined, {
+    what: 'the message',
+  })
+  const poll = () => small.receiveMessage({ QueueUrl, WaitTimeSeconds: 20 })
+  assert.equal((await poll()).Messages[0].Body, 'ready')
+  await assert.rejects(poll(), { name: 'RequestThrottled', message: /long polls/ })
   for (const socket of [oversize, stalled, pipelined, dial(gateway)]) socket.destroy()
   small.destroy()
   for (const name of ['memory_bytes', 'connections']) await metricBecomes(name, 0, gateway)
+})
+
+test("JSON has Amazon's types for the errors whose Query codes differ", async () => {
+  for (const [fields, type, code] of [
+    [{}, 'MissingRequiredParameterException', 'MissingParameter'],
+    [{ QueueName: 'a b' }, 'InvalidParameterValueException', 'InvalidParameterValue'],
+  ]) {
+    const headers = { 'x-amz-target': 'AmazonSQS.CreateQueue' }
+    const body = JSON.stringify(fields)
+    const response = await fetch(scene.gateway.url, { method: 'POST', headers, body })
+    assert.equal((await response.json()).__type, `com.amazonaws.sqs#${type}`)
+    assert.equal(response.headers.get('x-amzn-query-error'), `${code};Sender`)
+  }
 })
 
 test('a stop serves the requests in flight, and accepts no more', async () => {

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict'
+import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { Agent } from 'node:https'
+import { connect } from 'node:net'
 import { after, test } from 'node:test'
 import { RequestCode } from '@ringledger/protocol'
 import { eventually } from '../../../test/harness/eventually.ts'
@@ -143,23 +145,58 @@ test('the gateway reaches the cluster with TLS, and checks its certificate', asy
 
 for (const name of ['spread', 'spread-keys.fifo']) {
   test(`waiting receives of ${name} get one message each, from any broker group`, async () => {
+    // A standard queue chooses a broker group at random, so fewer could all get to one.
+    const COUNT = 30
+    await scene.mqadmin('updateTopic', {
+      topic: name.split('.')[0],
+      readQueueNums: 1,
+      writeQueueNums: 1,
+    })
     const QueueUrl = await scene.queue(name)
-    const receives = Array.from({ length: 12 }, () => scene.receive(QueueUrl, 1))
-    await waitingBecome(12)
-    for (let at = 0; at < 12; at++) {
+    const receives = Array.from({ length: COUNT }, () => scene.receive(QueueUrl, 1))
+    await waitingBecome(COUNT)
+    for (let at = 0; at < COUNT; at++) {
       const id = name.endsWith('.fifo') ? { MessageDeduplicationId: `m${at}` } : {}
       await sqs.sendMessage({ QueueUrl, MessageBody: `m${at}`, MessageGroupId: `key-${at}`, ...id })
     }
     const all = (await Promise.all(receives)).flat()
-    assert.equal(new Set(all.map(({ Body }) => Body)).size, 12)
+    assert.equal(new Set(all.map(({ Body }) => Body)).size, COUNT)
     assert.deepEqual(new Set(all.map(brokerOf)), new Set(['a', 'b']))
     assert.ok(all.every(({ Attributes }) => Attributes.ApproximateReceiveCount === '1'))
-    assert.deepEqual(await scene.counts(QueueUrl), [0, 12, 0])
-    const Entries = all.slice(2).map(({ Body: Id, ReceiptHandle }) => ({ Id, ReceiptHandle }))
-    assert.deepEqual((await sqs.deleteMessageBatch({ QueueUrl, Entries })).Failed, [])
-    assert.deepEqual(await scene.counts(QueueUrl), [0, 2, 0])
+    assert.deepEqual(await scene.counts(QueueUrl), [0, COUNT, 0])
+    const Entries = all.slice(-10).map(({ Body: Id, ReceiptHandle }) => ({ Id, ReceiptHandle }))
+    assert.deepEqual((await sqs.deleteMessageBatch({ QueueUrl, Entries })).Failed, undefined)
+    assert.deepEqual(await scene.counts(QueueUrl), [0, COUNT - 10, 0])
   })
 }
+
+test('a FIFO queue deduplicates across its message groups', async () => {
+  const QueueUrl = await scene.queue('once.fifo')
+  for (let at = 0; at < 12; at++) {
+    const ids = { MessageGroupId: `key-${at}`, MessageDeduplicationId: 'job' }
+    await sqs.sendMessage({ QueueUrl, MessageBody: 'x', ...ids })
+  }
+  await scene.receive(QueueUrl, 1)
+  assert.deepEqual(await scene.counts(QueueUrl), [0, 1, 0])
+})
+
+test('half-sent uploads without keys give up their memory to users', async (t) => {
+  const metrics = { host: '127.0.0.1', port: 0 }
+  const gateway = await scene.addGateway({ metrics, maxMemoryBytes: 1024 * 1024 })
+  const time = new Date().toISOString().replace(/[-:]|\.\d+/g, '')
+  const signature = `Credential=root/${time.slice(0, 8)}/any/sqs/aws4_request, SignedHeaders=host, Signature=${'0'.repeat(64)}`
+  const socket = connect(Number(new URL(gateway.url).port), '127.0.0.1')
+  t.after(() => socket.destroy())
+  const head = `POST / HTTP/1.1\r\nhost: h\r\nx-amz-date: ${time}\r\ncontent-length: 400000`
+  socket.write(
+    `${head}\r\nauthorization: AWS4-HMAC-SHA256 ${signature}\r\n\r\n${'x'.repeat(300_000)}`,
+  )
+  const isHeld = async () => (await scene.metric('memory_bytes', gateway)) > 900_000 || undefined
+  await eventually(isHeld, { what: 'the upload' })
+  const [client, QueueUrl] = [scene.client(ROOT_USER, gateway), await scene.queue('uploads')]
+  await client.sendMessage({ QueueUrl, MessageBody: 'x'.repeat(100_000) })
+  assert.match(String(await once(socket, 'data')), /RequestThrottled/)
+})
 
 test('a receive whose client has left takes nothing', async () => {
   const QueueUrl = await scene.queue('left')
@@ -216,7 +253,8 @@ test('CreateQueue does not spread an existing queue, whose keys would move', asy
 test('a queue works while one broker group is down, and a change says what is missing', async () => {
   const QueueUrl = await scene.queue('half', { VisibilityTimeout: '3600' })
   await scene.brokers.get('a').close()
-  for (const MessageBody of ['1', '2', '3', '4']) await sqs.sendMessage({ QueueUrl, MessageBody })
+  for (const MessageBody of ['1', '2', '3', '4'])
+    await sqs.sendMessage({ QueueUrl, MessageBody, MessageGroupId: `tenant${MessageBody}` })
   assert.deepEqual((await scene.receive(QueueUrl, 4)).map(brokerOf), ['b', 'b', 'b', 'b'])
   const isDown = async () => (await scene.metric('broker_group_up{broker_name="a"}')) === 0
   await eventually(async () => (await isDown()) || undefined, { what: 'the outage' })

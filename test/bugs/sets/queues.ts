@@ -20,6 +20,12 @@ export const QUEUES: Bug[] = bugSet('queues', { oracle: 'model', from: 490_000_0
     edits: [[DUE, '++count <= maxMessages', '++count > 0']],
   },
   {
+    name: 'due-always-first',
+    breaks: 'a job that always fails stops its queue',
+    failure: /receives starve/,
+    edits: [[DUE, 'this.#yielding.has(config)', 'false']],
+  },
+  {
     name: 'unclaimed-are-gone',
     breaks: 'the messages that a receive leaves in their checkpoint count as deleted',
     edits: [

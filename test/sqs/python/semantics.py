@@ -90,7 +90,7 @@ class Semantics(unittest.TestCase):
         self.assertEqual(second["Attributes"]["ApproximateReceiveCount"], "2")
         time_name = "ApproximateFirstReceiveTimestamp"
         self.assertEqual(second["Attributes"][time_name], first["Attributes"][time_name])
-        with self.assertRaises(sqs.exceptions.MessageNotInflight):
+        with self.assertRaisesRegex(sqs.exceptions.ClientError, r"\(InvalidParameterValue\)"):
             queue.hide(first, 0)
 
     def test_a_cold_queue_returns_all_messages(self):
@@ -116,7 +116,7 @@ class Semantics(unittest.TestCase):
         queue.hide(taken[1], 0)
         queue.reaches(8, 2, 1)
         sqs.purge_queue(**queue.at)
-        queue.reaches(0, 0, 1)
+        queue.reaches(0, 0, 0)
 
     def test_a_fifo_queue_keeps_its_order_and_drops_duplicates(self):
         queue = Queue("ordered.fifo", VisibilityTimeout="300")

@@ -7,7 +7,7 @@ import { readEndpoint, within } from '../relay/options.ts'
 
 export const SQS_SUMMARY = 'serve queues to clients of the Amazon SQS protocol'
 export const DEFAULT_SQS_PORT = 9324
-export const DEFAULT_SQS_MEMORY_MIB = 256
+export const DEFAULT_SQS_MEMORY_MIB = 512
 
 export interface SqsOptions {
   readonly namesrvAddr?: string
@@ -37,7 +37,7 @@ export function sqsCommand(command: Command): Command {
     .option('--metrics <host:port>', 'serve /metrics, /-/healthy and /-/ready there', readEndpoint)
     .option(
       '--max-memory <MiB>',
-      'for requests and responses in transit',
+      'for requests and responses in transit, and long polls',
       within(64, 1_048_576),
       DEFAULT_SQS_MEMORY_MIB,
     )

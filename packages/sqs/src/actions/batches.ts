@@ -62,7 +62,7 @@ export function batchResult(
       Failed.push({ Id, SenderFault, Code: outcome.queryCode, Message: outcome.message })
     } else Successful.push({ Id, ...outcome })
   }
-  return { Successful, Failed }
+  return { Successful, Failed: Failed.length > 0 ? Failed : undefined }
 }
 
 /** An entry on its way to a broker. */

@@ -27,6 +27,8 @@ export interface Caller {
   /** The start of queue URLs. */
   readonly baseUrl: string
   readonly traceHeader: string | undefined
+  /** Takes the memory of a long poll. False if there is none. */
+  reserveWait(): boolean
   /** The client has closed its connection. */
   isGone: boolean
   /** Set by an action that waits. */

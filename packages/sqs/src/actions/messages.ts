@@ -14,6 +14,8 @@ import type { AttributeValue, MessageAttributes } from '../wire/requests.ts'
 /** What SQS keeps with a message, and RocketMQ has no field for. */
 export interface Extras {
   readonly traceHeader?: string | undefined
+  /** In a standard queue. As RocketMQ's message group, it would tie the message to one broker group. */
+  readonly messageGroup?: string | undefined
   /** Of a dead letter: the queue that it came from, and how often it was received there. */
   readonly sourceQueue?: string | undefined
   readonly earlierReceives?: number | undefined
@@ -32,10 +34,10 @@ const ENCODING = 'ringledger.encoding'
 const RESERVED: ReadonlySet<string> = new Set([...Object.values(PropertyName), EXTRA])
 // biome-ignore lint/suspicious/noControlCharactersInRegex: they separate properties
 const CONTROL = /[\u0000-\u001f\u007f]/
-const MAX_PROPERTIES_BYTES = 31 * 1_024
+export const MAX_ATTRIBUTES_BYTES: number = 31 * 1_024
 const MAX_ATTRIBUTES = 10
 const MAX_INFLATED_BYTES = 8 * 1_024 * 1_024
-const NAME = /^(?!aws\.|amazon\.|\.)[\w.-]{1,256}$/i
+const NAME = /^(?!aws\.|amazon\.|\.)[\p{L}\p{M}\p{N}_.-]{1,256}$/iu
 const TYPE = /^(String|Number|Binary)(\..{1,249})?$/
 const NUMBER = /^[+-]?(\d+(\.\d*)?|\.\d+)(e[+-]?\d{1,3})?$/i
 const MAX_NUMBER_LENGTH = 200
@@ -109,6 +111,7 @@ function problemOf(name: string, value: AttributeValue): string | undefined {
 export function propertiesOf(
   attributes: MessageAttributes | undefined,
   extras: Extras,
+  mostBytes: number = MAX_ATTRIBUTES_BYTES,
 ): Properties {
   const userProperties: Proto<'Property'>[] = []
   const others: [string, AttributeValue][] = []
@@ -134,9 +137,12 @@ export function propertiesOf(
     userProperties.push({ name: EXTRA, value })
     sizeBytes += Buffer.byteLength(value)
   }
-  if (sizeBytes <= MAX_PROPERTIES_BYTES) return { userProperties, tag, keys }
+  // The message group counts here as little as in a FIFO queue, where it has its own field.
+  const { messageGroup } = extras
+  if (messageGroup !== undefined) sizeBytes -= JSON.stringify({ messageGroup }).length
+  if (sizeBytes <= mostBytes) return { userProperties, tag, keys }
   throw invalid(
-    `the attributes take ${sizeBytes} bytes when stored, and the limit is ${MAX_PROPERTIES_BYTES}: move data to the body`,
+    `the attributes take ${sizeBytes} bytes when stored, and the limit is ${mostBytes}: move data to the body`,
   )
 }
 
@@ -154,10 +160,10 @@ export function contentOf({ userProperties, systemProperties: system }: Proto<'M
       : { DataType: 'Binary', BinaryValue: Buffer.from(value).toString('base64') }
     attributes.set(asXmlText(name), attribute)
   }
-  // The broker indexes a deduplication id as the last key.
-  const hasId = system.deduplicationId !== '' && system.keys.at(-1) === system.deduplicationId
+  // The broker indexes a deduplication id as the first key.
+  const hasId = system.deduplicationId !== '' && system.keys[0] === system.deduplicationId
   add(PropertyName.TAGS, system.tag)
-  add(PropertyName.KEYS, system.keys.slice(0, hasId ? -1 : undefined).join(' '))
+  add(PropertyName.KEYS, system.keys.slice(hasId ? 1 : 0).join(' '))
   let extras: Extras | undefined
   for (const { name, value } of userProperties) {
     const read = name === EXTRA ? readExtras(value, attributes) : undefined
@@ -172,8 +178,14 @@ function readExtras(json: string, into: Map<string, AttributeValue>): Extras | u
   const isText = (value: unknown): boolean =>
     value === undefined || (typeof value === 'string' && isXmlText(value))
   try {
-    const { traceHeader, sourceQueue, earlierReceives, attributes = [] } = JSON.parse(json)
-    if (![traceHeader, sourceQueue].every(isText)) return undefined
+    const {
+      traceHeader,
+      messageGroup,
+      sourceQueue,
+      earlierReceives,
+      attributes = [],
+    } = JSON.parse(json)
+    if (![traceHeader, messageGroup, sourceQueue].every(isText)) return undefined
     if (earlierReceives !== undefined && !Number.isSafeInteger(earlierReceives)) return undefined
     const read = new Map<string, AttributeValue>()
     for (const [name, { DataType, StringValue, BinaryValue }] of attributes) {
@@ -184,7 +196,7 @@ function readExtras(json: string, into: Map<string, AttributeValue>): Extras | u
       read.set(name, value)
     }
     for (const [name, value] of read) into.set(name, value)
-    return { traceHeader, sourceQueue, earlierReceives }
+    return { traceHeader, messageGroup, sourceQueue, earlierReceives }
   } catch {
     return undefined
   }

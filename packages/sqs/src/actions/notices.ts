@@ -19,7 +19,7 @@ interface Waiter {
 }
 
 const RESPONSE_LIMIT_MS = 3_000
-/** After a notification that brought nothing, the pause doubles between these. */
+/** While a broker keeps announcing messages that no receive gets, the pause doubles between these. */
 const FIRST_PAUSE_MS = 2
 const LAST_PAUSE_MS = 64
 
@@ -88,7 +88,11 @@ export class Notices {
       const hasMessage = await this.#notice(queue, group, waiters)
       const free = hasMessage ? waiters.values().find(({ isTaking }) => !isTaking) : undefined
       const hasWaited = performance.now() - askedMs > LAST_PAUSE_MS
-      if ((await free?.take(group)) || hasWaited) pauseMs = 0
+      // A message behind a blocked message group is announced once, until a pop has looked at it.
+      // A pause after that would delay the message that the next delete frees.
+      const isSettled = async (): Promise<boolean> =>
+        hasMessage && !(await this.#notice(queue, group, []))
+      if ((await free?.take(group)) || hasWaited || (await isSettled())) pauseMs = 0
       else {
         pauseMs = Math.min(Math.max(FIRST_PAUSE_MS, 2 * pauseMs), LAST_PAUSE_MS)
         await delay(pauseMs)
@@ -97,7 +101,7 @@ export class Notices {
     this.#waiters.delete(key)
   }
 
-  async #notice(queue: Queue, group: BrokerGroup, waiters: Set<Waiter>): Promise<boolean> {
+  async #notice(queue: Queue, group: BrokerGroup, waiters: Iterable<Waiter>): Promise<boolean> {
     let endMs = 0
     for (const waiter of waiters) endMs = Math.max(endMs, waiter.endMs)
     const pollTime = Math.max(0, Math.ceil(endMs - performance.now()))

@@ -126,7 +126,7 @@ export function readChange(given: ReadonlyMap<string, string>, isFifo: boolean):
     } else if (name === 'RedrivePolicy') {
       const [target, count] = value === '' ? [] : readRedrivePolicy(value, isFifo)
       attributes.set(SqsAttribute.REDRIVE_QUEUE, target).set(SqsAttribute.MAX_RECEIVES, count)
-    } else if (name === 'FifoQueue') {
+    } else if (name === 'FifoQueue' && (isFifo || flag === 'true')) {
       if (flag !== String(isFifo))
         throw badValue(name, `true exactly if the name ends in ${FIFO_SUFFIX}`)
     } else if (isFifo && name === 'ContentBasedDeduplication') {

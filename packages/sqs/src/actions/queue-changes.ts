@@ -3,11 +3,12 @@
  * repeating one completes it; none changes or deletes a topic that another consumer group reads; a
  * queue never gains a broker group for its topic, because that would move the keys of FIFO queues.
  */
+import { crc32 } from 'node:zlib'
 import { shellWord } from '@ringledger/base'
 import { AdminError, type AdminRequest, deleteRoutes, routesAtEach } from '@ringledger/mqadmin'
 import * as protocol from '@ringledger/protocol'
 import { ORDER_LEVEL, SqsAttribute } from '@ringledger/protocol'
-import { FIFO_SUFFIX, isOfQueue, type Queue, queueOf } from '../cluster/queues.ts'
+import { FIFO_SUFFIX, isOfQueue, type Part, type Queue, queueOf } from '../cluster/queues.ts'
 import { invalid, isError, SqsError, unavailable } from '../wire/errors.ts'
 import type { Requests } from '../wire/requests.ts'
 import type { Caller, Services } from './context.ts'
@@ -64,28 +65,41 @@ async function ownsTopic(queue: Queue, { cluster }: Services): Promise<boolean> 
   return true
 }
 
+/** The parts that get a new topic. Only one broker group can deduplicate a whole FIFO queue. */
+function newPartsOf(queue: Queue): readonly Part[] {
+  const { parts, topic, homes } = queue
+  // A topic that an operator has made keeps its broker groups too.
+  const isOurs = parts.every((part) => (part.topic?.writeQueueNums ?? 1) === 1)
+  if (!isOurs || homes.length > 0 || topic !== queue.consumerGroup) return []
+  const lacking = parts.filter((part) => part.topic === undefined)
+  if (!queue.isFifo) return lacking
+  // Gateways that create the queue at the same time choose the same one.
+  return lacking.length < parts.length ? [] : [parts[crc32(topic) % parts.length] as Part]
+}
+
 /** Creates what is missing, and applies the change. @throws SqsError */
 async function write(queue: Queue, change: attributes.Change, caller: Caller, services: Services) {
   const { cluster } = services
   await checkUnused(queue, services)
   await checkRedrive(queue, change, caller, services)
   const retention = await retentionOf(queue, change, services)
-  // A topic that an operator has made keeps its broker groups too.
-  const isOurs = queue.parts.every(({ topic }) => (topic?.writeQueueNums ?? 1) === 1)
-  const creates = isOurs && queue.homes.length === 0 && queue.topic === queue.consumerGroup
-  await changeEach(queue, caller, services, ({ topic }) => {
+  const added = newPartsOf(queue)
+  const hosts = queue.parts.filter((part) => part.topic !== undefined || added.includes(part))
+  await changeEach(queue, caller, services, (part) => {
+    const { topic } = part
     const { topicName: _, ...kept } = topic ?? { ...NEW_TOPIC, topicName: '' }
     const ext = { ...kept, topic: queue.topic, attributes: retention }
-    const isNeeded = topic === undefined ? creates : retention !== ''
+    const isNeeded = topic === undefined ? added.includes(part) : retention !== ''
     return isNeeded && { code: RequestCode.UPDATE_AND_CREATE_TOPIC, ext }
   })
   // A broker that knew only a part of the route would map keys to other queues than the rest.
   const isRouted = async (): Promise<void> => {
     const routes = await routesAtEach(cluster.admin, queue.topic)
-    if (routes.length > 0 && routes.every((one) => one.queues.length >= queue.parts.length)) return
-    throw unavailable(`the name servers do not list ${queue.topic} on all broker groups yet`)
+    if (routes.length > 0 && routes.every((one) => one.queues.length >= hosts.length)) return
+    throw unavailable(`the name servers do not list ${queue.topic} on all of its broker groups yet`)
   }
-  if (creates && queue.parts.length > 1) await cluster.hold(isRouted)
+  if (queue.homes.length === 0 && hosts.length > 0 && queue.parts.length > 1)
+    await cluster.hold(isRouted)
   await changeEach(queue, caller, services, (part) => {
     const before = part.consumer ?? protocol.defaultSubscriptionGroupConfig(queue.consumerGroup)
     const copied = Object.entries(isOfQueue(part) ? {} : queue.attributes)
@@ -97,7 +111,7 @@ async function write(queue: Queue, change: attributes.Change, caller: Caller, se
     if (queue.isFifo) changes[`+${ORDER_LEVEL}`] = 'key'
     const own = { consumeMessageOrderly: queue.isFifo, retryMaxTimes: -1, attributes: changes }
     const body = protocol.jsonBody({ ...before, ...own })
-    const isNeeded = creates || part.topic !== undefined || isOfQueue(part)
+    const isNeeded = hosts.includes(part) || isOfQueue(part)
     return isNeeded && { code: RequestCode.UPDATE_AND_CREATE_SUBSCRIPTIONGROUP, body }
   })
 }
@@ -206,7 +220,9 @@ export function purgeQueue(
     const queue = await services.queues.findFresh(QueueUrl)
     // -1 means the end of the queue, every queue, and no offset.
     const toEnd = { timestamp: -1, queueId: -1, offset: -1, isForce: true, dropRetries: true }
-    const ext = { group: queue.consumerGroup, topic: queue.topic, ...toEnd }
+    // Other consumer groups of the topic still need its delayed messages.
+    const dropDelayed = await ownsTopic(queue, services)
+    const ext = { group: queue.consumerGroup, topic: queue.topic, ...toEnd, dropDelayed }
     const reset = { code: RequestCode.INVOKE_BROKER_TO_RESET_OFFSET, ext }
     await changeEach(queue, caller, services, ({ group }) => queue.homes.includes(group) && reset)
   })

@@ -59,6 +59,9 @@ export async function getQueueAttributes(
     throw new SqsError('InvalidAttributeName', `queues have no attribute ${quoted(unknown)}`)
   }
   const queue = await checkVisible(await queues.find(QueueUrl), caller, services)
+  if (!queue.isFifo && AttributeNames.includes('FifoQueue')) {
+    throw new SqsError('InvalidAttributeName', 'a standard queue has no attribute FifoQueue')
+  }
   const isWanted = (name: string): boolean =>
     AttributeNames.includes('All') || AttributeNames.includes(name)
   const all = attributesOf(queue, cluster)

@@ -148,7 +148,7 @@ export async function changeVisibility(
     const [{ status }] = await group.call('ChangeInvisibleDuration', request, user)
     if (status.code === GrpcCode.OK) return {}
     if (!GONE.includes(status.code)) throw group.errorOf(status)
-    throw new SqsError('MessageNotInflight', 'the message was deleted, or has been received again')
+    throw invalid('ReceiptHandle is invalid: the message was deleted, or has been received again')
   })
 }
 

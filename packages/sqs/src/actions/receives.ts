@@ -9,15 +9,16 @@ import { FilterType, GrpcCode, type Proto } from '@ringledger/grpc'
 import { SqsAttribute } from '@ringledger/protocol'
 import type { BrokerGroup } from '../cluster/broker-group.ts'
 import type { Queue } from '../cluster/queues.ts'
-import { invalid, isError, quoted, SqsError, unavailable } from '../wire/errors.ts'
+import { isError, quoted, SqsError, unavailable } from '../wire/errors.ts'
 import { asXmlText } from '../wire/query.ts'
 import type { Requests } from '../wire/requests.ts'
-import { asOutcome, onlyResult, outcomesOf } from './batches.ts'
+import { asOutcome, attempted, isJob, onlyResult, outcomesOf } from './batches.ts'
 import type { Caller, Services } from './context.ts'
 import {
   bodyOf,
   contentOf,
   digestOf,
+  MAX_ATTRIBUTES_BYTES,
   md5,
   propertiesOf,
   sequenceNumberOf,
@@ -37,6 +38,8 @@ type Stored = Proto<'Message'>
 const PART_MS = 5_000
 /** A broker that hands over its clients ends every wait at once. */
 const LEAST_PART_MS = 20
+/** The brokers take so much more than a send may have, beside the ids and names of a message. */
+const SPARE_PROPERTY_BYTES = 352
 const EVERYTHING = { type: FilterType.TAG, expression: '*' }
 const SYSTEM_NAMES: ReadonlySet<string> = new Set([
   ...['ApproximateFirstReceiveTimestamp', 'ApproximateReceiveCount', 'AWSTraceHeader', 'SenderId'],
@@ -92,9 +95,6 @@ class Receive {
   /** @throws SqsError */
   constructor(request: Request, queue: Queue, caller: Caller, services: Services) {
     const id = checkedToken('ReceiveRequestAttemptId', request.ReceiveRequestAttemptId)
-    if (id !== undefined && !queue.isFifo) {
-      throw invalid('only a FIFO queue takes a ReceiveRequestAttemptId')
-    }
     this.queue = queue
     this.#request = request
     this.#caller = caller
@@ -106,7 +106,8 @@ class Receive {
     const [caller, services] = [this.#caller, this.#services]
     const seconds =
       this.#request.WaitTimeSeconds ?? numberOf(this.queue, 'ReceiveMessageWaitTimeSeconds')
-    const endMs = performance.now() + 1_000 * seconds
+    const mayWait = seconds === 0 || caller.reserveWait()
+    const endMs = performance.now() + (mayWait ? 1_000 * seconds : 0)
     const leftMs = (): number => Math.max(0, Math.ceil(endMs - performance.now()))
     while (!caller.isGone) {
       const startMs = performance.now()
@@ -116,12 +117,17 @@ class Receive {
       const found = await services.cluster.hold(part, () => !caller.isGone)
       // Dead letters must not make a queue look empty, nor hold a short poll for long.
       const looksAgain = this.#hasRedriven && performance.now() < endMs + PART_MS
-      if (found.length > 0 || services.isStopping || (leftMs() === 0 && !looksAgain)) return found
+      if (found.length > 0 || services.isStopping) return found
+      if (leftMs() === 0 && !looksAgain) break
       const isEarly = !looksAgain && performance.now() - startMs < LEAST_PART_MS
       if (isEarly) await delay(Math.min(LEAST_PART_MS, leftMs()))
       this.queue = await services.queues.find(this.queue.name)
     }
-    return []
+    if (mayWait) return []
+    // An empty response would make the worker ask again at once.
+    const problem =
+      "no message is ready, and the gateway's memory for long polls is full (--max-memory)"
+    throw new SqsError('RequestThrottled', problem)
   }
 
   async #part(waitMs: number): Promise<Stored[]> {
@@ -222,12 +228,19 @@ class Receive {
 function deadLetterOf(message: Stored, source: Queue, target: Queue): Send {
   const { messageId, messageGroup, bornTimestamp, bodyEncoding, deliveryAttempt } =
     message.systemProperties
-  const { attributes, traceHeader, earlierReceives = 0 } = contentOf(message)
-  const { userProperties, ...labels } = propertiesOf(attributes, {
-    traceHeader,
+  const { attributes, earlierReceives = 0, ...extras } = contentOf(message)
+  const own = { traceHeader: extras.traceHeader, messageGroup: extras.messageGroup }
+  const origin = {
     sourceQueue: source.name,
     earlierReceives: earlierReceives + deliveryAttempt - 1,
-  })
+  }
+  const names = messageId + (messageGroup || JSON.stringify(own.messageGroup ?? '')) + target.topic
+  const mostBytes = MAX_ATTRIBUTES_BYTES + SPARE_PROPERTY_BYTES - Buffer.byteLength(names)
+  const withOrigin = attempted(() => propertiesOf(attributes, { ...own, ...origin }, mostBytes))
+  // A message whose attributes leave no space for its origin must move all the same.
+  const { userProperties, ...labels } = isJob(withOrigin)
+    ? withOrigin
+    : propertiesOf(attributes, own)
   // Another producer may use one id for several messages, so their place identifies them.
   const place = message.systemProperties.receiptHandle.split(' ').slice(5).join(' ')
   const deduplicationId = target.isFifo ? md5(`${source.name} ${messageId} ${place}`) : undefined
@@ -250,14 +263,20 @@ function messageOf(
   names: readonly string[] = [],
 ): { readonly ReceiptHandle: string } & Record<string, unknown> {
   const system = message.systemProperties
-  const { attributes, traceHeader, sourceQueue, earlierReceives = 0 } = contentOf(message)
+  const {
+    attributes,
+    traceHeader,
+    messageGroup,
+    sourceQueue,
+    earlierReceives = 0,
+  } = contentOf(message)
   const Body = bodyOf(message, attributes)
   const all = {
     SenderId: ACCOUNT,
     SentTimestamp: system.bornTimestamp,
     ApproximateReceiveCount: earlierReceives + system.deliveryAttempt,
     ApproximateFirstReceiveTimestamp: system.firstDeliveryTimestamp ?? Date.now(),
-    MessageGroupId: asXmlText(system.messageGroup) || undefined,
+    MessageGroupId: asXmlText(system.messageGroup) || messageGroup,
     MessageDeduplicationId: system.deduplicationId || undefined,
     SequenceNumber: queue.isFifo ? sequenceNumberOf(system.queueOffset) : undefined,
     AWSTraceHeader: traceHeader,

@@ -76,6 +76,7 @@ async function sendAll(
   services: Services,
 ): Promise<Outcome[]> {
   const queue = await services.queues.find(url)
+  if (queue.isFifo) for (const entry of entries) checkFifoFields(entry, queue)
   const prepared = entries.map((entry) => attempted(() => sendOf(entry, queue, caller)))
   // A call goes to one broker group, so its messages must have the same key.
   const byKey = Map.groupBy(
@@ -146,13 +147,15 @@ function sendOf(entry: SentEntry, queue: Queue, caller: Caller): Send {
   }
   const body = Buffer.from(MessageBody)
   const traceHeader = traceHeaderOf(entry) ?? caller.traceHeader
-  const { userProperties, tag, keys } = propertiesOf(MessageAttributes, { traceHeader })
+  const group = checkedToken('MessageGroupId', entry.MessageGroupId)
+  const extras = { traceHeader, messageGroup: queue.isFifo ? undefined : group }
+  const { userProperties, tag, keys } = propertiesOf(MessageAttributes, extras)
   const [nowMs, delayMs] = [Date.now(), 1_000 * delaySecondsOf(entry, queue)]
   const systemProperties = {
     tag,
     keys,
     messageId: randomUUID().replaceAll('-', '').toUpperCase(),
-    messageGroup: checkedToken('MessageGroupId', entry.MessageGroupId),
+    messageGroup: queue.isFifo ? group : undefined,
     deduplicationId: deduplicationIdOf(entry, body, queue),
     bornTimestamp: nowMs,
     deliveryTimestamp: delayMs > 0 ? nowMs + delayMs : undefined,
@@ -196,11 +199,16 @@ function deduplicationIdOf(entry: SentEntry, body: Buffer, queue: Queue): string
     if (id !== undefined) throw invalid('only a FIFO queue takes a MessageDeduplicationId')
     return undefined
   }
+  return id ?? hash('sha256', body)
+}
+
+/** As in SQS, these fail a whole batch. Few callers look at the entries that have failed. */
+function checkFifoFields(entry: SentEntry, { attributes }: Queue): void {
   if (entry.MessageGroupId === undefined) {
     throw new SqsError('MissingParameter', 'a FIFO queue needs a MessageGroupId')
   }
-  if (id !== undefined) return id
-  if (queue.attributes[SqsAttribute.CONTENT_DEDUPLICATION] === 'true') return hash('sha256', body)
+  const hashesBody = attributes[SqsAttribute.CONTENT_DEDUPLICATION] === 'true'
+  if (entry.MessageDeduplicationId !== undefined || hashesBody) return
   throw invalid(
     'the message needs a MessageDeduplicationId, or the queue ContentBasedDeduplication',
   )

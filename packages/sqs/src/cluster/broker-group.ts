@@ -57,7 +57,7 @@ export class BrokerGroup {
   /** It has been down for longer than an election takes. */
   isLost = false
   readonly #connections: Connections
-  readonly #links = new Map<string, GrpcLink>()
+  readonly #links = new Map<GrpcLink, string>()
   /** The group address, or else all replicas with the leader first. */
   #addresses: readonly string[] = []
   #address = ''
@@ -98,7 +98,7 @@ export class BrokerGroup {
       })
     try {
       const call = { method, body, user, waitMs, onStart: onOwnStart }
-      const messages = await this.#linkTo(address, waitMs > 0).call(call)
+      const messages = await this.#linkTo(address).call(call)
       return messages.map((bytes) => proto.decode(RESPONSES[method], bytes)) as never
     } catch (error) {
       const { message } = error as Error
@@ -137,18 +137,17 @@ export class BrokerGroup {
 
   close(): void {
     this.#isClosed = true
-    for (const link of this.#links.values()) link.close('the gateway has closed the connection')
+    for (const link of this.#links.keys()) link.close('the gateway has closed the connection')
   }
 
-  /** Waiting receives have their own, so that they cannot use up the streams of other calls. */
-  #linkTo(address: string, isForWaits: boolean): GrpcLink {
+  #linkTo(address: string): GrpcLink {
     if (this.#isClosed) throw unavailable('it has left the cluster, or the gateway is stopping')
-    const key = `${address} ${isForWaits}`
-    const known = this.#links.get(key)
-    if (known?.isOpen) return known
-    for (const [other, link] of this.#links) if (!link.isOpen) this.#links.delete(other)
+    for (const [link, linked] of this.#links) {
+      if (!link.isOpen) this.#links.delete(link)
+      else if (linked === address && !link.isFull) return link
+    }
     const link = new GrpcLink(address, this.#connections.tls?.())
-    this.#links.set(key, link)
+    this.#links.set(link, address)
     return link
   }
 

@@ -30,6 +30,8 @@ const SILENT_TICKS = 3
 const CALL_TICKS = 10
 /** A connection has 2 ** 30 stream ids, and Node.js keeps it open after the last. */
 const MAX_CALLS = 2 ** 29
+/** Half of a broker's limit, beyond which Node.js would queue a call until another has ended. */
+const MAX_OPEN_CALLS = 2_048
 
 export class GrpcLink {
   readonly #address: string
@@ -52,6 +54,10 @@ export class GrpcLink {
     session.on('error', (error) => this.close(error.message))
     session.on('close', () => clearInterval(timer))
     this.#session = session
+  }
+
+  get isFull(): boolean {
+    return this.#calls.size >= MAX_OPEN_CALLS
   }
 
   /** False after a GOAWAY too, which lets the calls in flight finish. */

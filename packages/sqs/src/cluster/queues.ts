@@ -187,7 +187,7 @@ export class Queues {
   }
 }
 
-function nameIn(address: string): string {
+export function nameIn(address: string): string {
   const path = address.endsWith('/') ? address.slice(0, -1) : address
   return path.slice(Math.max(path.lastIndexOf('/'), path.lastIndexOf(':')) + 1)
 }

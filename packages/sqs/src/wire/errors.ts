@@ -17,7 +17,6 @@ const ERRORS = {
   InvalidMessageContents: [400],
   InvalidParameterValue: [400],
   MalformedQueryString: [404],
-  MessageNotInflight: [400, `${LEGACY}MessageNotInflight` as string],
   MissingAction: [400],
   MissingAuthenticationToken: [403],
   MissingParameter: [400],

@@ -1,6 +1,6 @@
 /** The JSON protocol, which current SDKs use. */
 import { isUtf8 } from 'node:buffer'
-import { SqsError } from './errors.ts'
+import { type ErrorType, SqsError } from './errors.ts'
 
 /**
  * The largest valid request has fewer objects and lists. Two bytes can become an object of 50, so a
@@ -39,6 +39,12 @@ function isTooBranched(body: Buffer): boolean {
   return count > MAX_PUNCTUATION
 }
 
+/** The types that Amazon names differently in this protocol. */
+const TYPES: Partial<Record<ErrorType, string>> = {
+  InvalidParameterValue: 'InvalidParameterValueException',
+  MissingParameter: 'MissingRequiredParameterException',
+}
+
 export function errorJson({ type, message }: SqsError): string {
-  return JSON.stringify({ __type: `com.amazonaws.sqs#${type}`, message })
+  return JSON.stringify({ __type: `com.amazonaws.sqs#${TYPES[type] ?? type}`, message })
 }

@@ -10,6 +10,8 @@ type Node = string | Map<string, Node>
 /** A batch with all attributes has fewer than half as many. */
 const MAX_PARAMETERS = 1_024
 const MAX_DEPTH = 8
+const PLUS = 0x2b
+const SPACE = 0x20
 const MAPS: ReadonlyMap<string, string> = new Map([
   ['Attribute', 'Attributes'],
   ['MessageAttribute', 'MessageAttributes'],
@@ -36,8 +38,11 @@ export function readPairs(form: string): [name: string, value: string][] {
 }
 
 function decoded(text: string): string {
+  // `replaceAll` takes many times as long for a text that has mostly these.
+  const bytes = Buffer.from(text)
+  for (let at = 0; at < bytes.length; at++) if (bytes[at] === PLUS) bytes[at] = SPACE
   try {
-    return decodeURIComponent(text.replaceAll('+', ' '))
+    return decodeURIComponent(bytes.toString())
   } catch {
     throw malformed(`${quoted(text)} is not percent-encoded UTF-8; write % as %25`)
   }

@@ -51,6 +51,9 @@ export function readSignature(headers: IncomingHttpHeaders, nowMs: number): Sign
     throw new SqsError('SignatureDoesNotMatch', problem)
   }
   const headerNames = signed.split(';')
+  // Each repetition would be hashed again, before anything shows that the sender has a key.
+  if (new Set(headerNames).size < headerNames.length)
+    throw incomplete('SignedHeaders repeats a name')
   for (const name of ['host', 'x-amz-target']) {
     if (name in headers && !headerNames.includes(name)) throw incomplete(`${name} must be signed`)
   }

@@ -21,6 +21,7 @@ const STEPS: readonly (readonly [weight: number, template: string])[] = [
   [5, `${RECEIVE}; wait 1300; {check|${FAILOVER}|notify $Q|${RECEIVE}}; ${USE}; ${USE}`],
   [3, `receive $Q count=10; wait 1300; receive $Q count=1; ${USE}; ${USE}`],
   [3, USE],
+  [2, 'fail $Q count={1|1|2} broker={0|1}'],
   [2, `{delete $Q ${PICK} old|extend $Q ${PICK} by=3000 old}`],
   [3, `${ONCE} ${AMID}; {skip 100|skip 290|skip 305|${FAILOVER}}; ${ONCE}; skip {15|200}; ${ONCE}`],
   [3, FAILOVER],

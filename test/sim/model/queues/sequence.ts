@@ -72,6 +72,7 @@ export class QueuesSequence {
     const verbs: Record<string, () => Promise<unknown>> = {
       send: () => this.#amid(broker, step, () => this.#send(queue, broker, step)),
       receive: () => this.#receiveAmid(queue, broker, step),
+      fail: () => this.#failAll(queue, broker, step),
       delete: () => this.#usePicked(queue, step, undefined),
       extend: () => this.#usePicked(queue, step, step.number('by', 0)),
       notify: () => this.#notify(queue),
@@ -176,6 +177,27 @@ export class QueuesSequence {
     const isEnough = counts.some(Boolean) || owed.length === 0 || step.option('amid') !== ''
     ensure(isEnough, `a receive misses ${owed.map(({ name }) => name)}`)
     return hasEmpty
+  }
+
+  /**
+   * `fail QUEUE count=N`: a worker releases every job at once. Each message that is visible must be
+   * received all the same, within two receives per message. One that is unsure may have a duplicate.
+   */
+  async #failAll(queue: Queue, broker: Broker, step: Step): Promise<void> {
+    if (this.#paused.has(broker)) return
+    const countsOf = (all: Message[]) => all.map((one) => [one, one.handles.length] as const)
+    const owed = countsOf(queue.receivable(broker.name, this.#cluster.loop.nowMs))
+    const bound = 2 * (queue.open().length + queue.messages.filter((one) => one.isUnsure).length)
+    for (let turn = 0; ; turn++) {
+      const unseen = owed.filter(([one, count]) => one.handles.length === count)
+      if (unseen.length === 0) return
+      ensure(turn <= bound, `${turn} receives starve ${unseen.map(([{ name }]) => name)}`)
+      const before = countsOf(queue.messages)
+      await this.#receive(queue, broker, step)
+      for (const [one, count] of before) {
+        for (const handle of one.handles.slice(count)) await this.#use(queue, one, handle, 0)
+      }
+    }
   }
 
   /** `pick=N [old]`: with `old`, a handle whose message was deleted or received again. */

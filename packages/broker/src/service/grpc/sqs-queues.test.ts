@@ -66,10 +66,10 @@ function send(broker, body, more = {}) {
   return { messageId: entries[0].messageId, offset: entries[0].offset }
 }
 
-function poll(broker, batchSize = 10, longPollingTimeout = 0) {
+function poll(broker, batchSize = 10, longPollingTimeout = 0, more = {}) {
   const { group, topic } = NAMES
   const wanted = { batchSize, longPollingTimeout, invisibleDuration: TIMEOUT_MS }
-  const request = { group, messageQueue: { topic }, ...wanted, requiresQueue: true }
+  const request = { group, messageQueue: { topic }, ...wanted, requiresQueue: true, ...more }
   return post(broker, 'ReceiveMessage', request)
 }
 
@@ -145,6 +145,51 @@ for (const kind of Object.keys(KINDS)) {
         assert.equal(extend(broker, one, 0), OK)
         assertLag(broker, 1, 0)
       }
+    })
+  }
+
+  for (const count of [1, 10]) {
+    test(`${kind}: jobs that always fail hide no other from receives of ${count}`, (t) => {
+      const broker = queue(t, '', kind)
+      const unseen = new Set()
+      const fail = () => {
+        for (const one of receive(broker, count)) {
+          unseen.delete(one.text)
+          assert.equal(extend(broker, one, 0), OK)
+        }
+      }
+      for (const round of ['first', 'later']) {
+        for (let at = 0; at < 3 * count; at++) {
+          unseen.add(`${round}${at}`)
+          send(broker, `${round}${at}`, { messageGroup: `${round}${at}` })
+        }
+        for (let turn = 0; turn < 7; turn++) fail()
+        assert.deepEqual([...unseen], [])
+      }
+    })
+  }
+
+  for (const receives of [1, 5]) {
+    test(`${kind}: the retention period counts from the send, after ${receives} receives`, (t) => {
+      const broker = queue(t, 'a0', kind)
+      const ext = { topic: 'T', readQueueNums: '1', writeQueueNums: '1', perm: '6' }
+      const attributes = '+retention.time=60s'
+      const request = { code: Code.UPDATE_AND_CREATE_TOPIC, ext: { ...ext, attributes } }
+      assert.equal(broker.request(request).code, 0)
+      for (let attempt = 1; attempt <= receives; attempt++) {
+        assert.equal(attempts(receive(broker)), `a0:${attempt}`)
+        broker.advance(TIMEOUT_MS)
+      }
+      failOver(broker)
+      send(broker, 'b0')
+      broker.advance(55_000 - receives * TIMEOUT_MS)
+      assertLag(broker, 2, 0)
+      for (let step = 0; step < 3; step++) broker.advance(5_000)
+      assertLag(broker, 1, 0)
+      assert.equal(attempts(receive(broker)), 'b0:1')
+      const accounting = { code: Code.GET_MESSAGE_ACCOUNTING, ext: { consumerGroup: 'G' } }
+      const { topics } = JSON.parse(broker.request(accounting).body)
+      assert.equal(topics.find(({ topic }) => topic === 'T').expired, 1)
     })
   }
 
@@ -245,6 +290,53 @@ test('a short poll of a FIFO queue waits for the records of a purge', (t) => {
   broker.run()
   broker.advance(OFFSETS_FLUSH_MS)
   assert.equal(attempts(messagesIn(waiting())), 'a1:1')
+})
+
+test('a short poll of a FIFO queue looks past the backlog of a blocked message group', (t) => {
+  const broker = queue(t, 'a0', 'FIFO')
+  receive(broker)
+  const backlog = Array.from({ length: 1_000 }, () => messageOf('a1'))
+  post(broker, 'SendMessage', { messages: [...backlog, messageOf('b0')] })()
+  assert.equal(attempts(receive(broker)), 'b0:1')
+})
+
+test('a repeated receive of a FIFO queue has the same handles, also after a failover', (t) => {
+  const broker = queue(t, 'a0 b0', 'FIFO')
+  const again = () => messagesIn(poll(broker, 10, 0, { attemptId: 'one' })())
+  const handlesOf = (all) => all.map(({ receiptHandle }) => receiptHandle)
+  const first = again()
+  for (const happen of [() => {}, failOver, failOver]) {
+    broker.advance(TIMEOUT_MS - 1_000)
+    happen(broker)
+    assertLag(broker, 0, 2)
+    assert.deepEqual(handlesOf(again()), handlesOf(first))
+  }
+  for (const one of first) assert.equal(remove(broker, one), OK)
+  failOver(broker)
+  assertLag(broker, 0, 0)
+})
+
+test('a purge drops the delayed messages that precede it, also for the next leader', (t) => {
+  const broker = queue(t)
+  const delayed = (body) => {
+    send(broker, body, { messageGroup: '', deliveryTimestamp: broker.clock.wallMs() + 60_000 })
+  }
+  const pending = () => {
+    const { body } = broker.request({ code: Code.GET_PENDING_MESSAGES, ext: { topic: 'T' } })
+    return JSON.parse(body).counts.map(({ messages }) => messages)
+  }
+  for (const body of ['a0', 'b0']) delayed(body)
+  assert.deepEqual(pending(), [2])
+  const ext = { group: 'G', topic: 'T', timestamp: '-1', dropRetries: 'true', dropDelayed: 'true' }
+  const purge = broker.post({ code: Code.INVOKE_BROKER_TO_RESET_OFFSET, ext })
+  broker.run()
+  broker.advance(OFFSETS_FLUSH_MS)
+  assert.equal(broker.responseFor(purge).code, 0)
+  delayed('c0')
+  assert.deepEqual(pending(), [1])
+  failOver(broker)
+  broker.advance(61_000)
+  assert.equal(attempts(receive(broker)), 'c0:1')
 })
 
 test('a receive ends the handles of only the messages that fit into its response', (t) => {

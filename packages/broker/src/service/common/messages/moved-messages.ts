@@ -5,7 +5,7 @@
  */
 
 import type { MessageCopy, MessageView, RetentionHolder } from '@ringledger/protocol'
-import { PropertyName } from '@ringledger/protocol'
+import { isRetryTopic, PropertyName } from '@ringledger/protocol'
 import { firstOffsetOfMark, moveMark } from '@ringledger/store/state'
 import { type AppendResult, OWN_SLOTS, writeOwnSlot } from '../../../shared/core-port-api.ts'
 import type { Needs } from '../context/context.ts'
@@ -66,6 +66,12 @@ export function firstStoredMs(message: Stored): number {
   if (!isMoved(message)) return message.storeTimestampMs
   const timeMs = Number(message.properties.get(PropertyName.FIRST_STORE_TIME))
   return Number.isSafeInteger(timeMs) ? timeMs : message.storeTimestampMs
+}
+
+/** When a message of an SQS queue entered its topic. For a retry without the stamp, a later time. */
+export function sentMsOf({ topic, properties, storeTimestampMs }: MessageView): number {
+  const stampedMs = isRetryTopic(topic) ? Number(properties.get(PropertyName.FIRST_STORE_TIME)) : 0
+  return stampedMs || storeTimestampMs
 }
 
 /** How old the message was at its last move. */

@@ -4,9 +4,11 @@
  */
 
 import type { MessageView } from '@ringledger/protocol'
-import { isRetryTopic, PropertyName } from '@ringledger/protocol'
+import { isRetryTopic, PropertyName, SystemTopic } from '@ringledger/protocol'
 import { waitingRemovedBelow } from '@ringledger/store/state'
 import type { Needs } from '../context/context.ts'
+
+const DELAY_TOPICS: readonly string[] = [SystemTopic.SCHEDULE, SystemTopic.TIMER]
 
 export interface RealQueue {
   readonly topic: string
@@ -16,20 +18,23 @@ export interface RealQueue {
 
 /**
  * Whether its topic was deleted while it waited, so that a new one of that name must not get it,
- * or it is a retry that an operator has dropped, or that would pass for a message of a new topic.
+ * or it was dropped or purged, or it is a retry that would pass for a message of a new topic.
  */
 export function isDiscarded(
-  { properties, physicalOffset }: Pick<MessageView, 'physicalOffset' | 'properties'>,
+  message: Pick<MessageView, 'physicalOffset' | 'properties' | 'topic'>,
   context: Needs<'store'>,
 ): boolean {
+  const { properties, physicalOffset } = message
   const { deletions, topics } = context.store.state
   const topic = properties.get(PropertyName.REAL_TOPIC) ?? ''
   if (deletions.covers(topic, physicalOffset)) return true
-  const config = isRetryTopic(topic) ? topics.get(topic) : undefined
+  const config = topics.get(topic)
   if (config === undefined) return false
+  const isRemoved = physicalOffset < waitingRemovedBelow(config.attributes)
+  // A transaction has not been sent yet, so a purge leaves it.
+  if (!isRetryTopic(topic)) return isRemoved && DELAY_TOPICS.includes(message.topic)
   const failedIn = properties.get(PropertyName.RETRY_TOPIC) ?? ''
-  if (isOfEarlierTopic(failedIn, physicalOffset, context)) return true
-  return physicalOffset < waitingRemovedBelow(config.attributes)
+  return isRemoved || isOfEarlierTopic(failedIn, physicalOffset, context)
 }
 
 /** For a failed message or its retry, which a consumer would take for one of the new topic. */

@@ -13,6 +13,7 @@ import {
   RequestCode,
   ResponseCode,
   requireExt,
+  sqsTopicOf,
 } from '@ringledger/protocol'
 import { orWhenPending } from '@ringledger/store'
 import { KEPT_POSITION_GROUP } from '@ringledger/store/state'
@@ -25,20 +26,21 @@ import { changeError } from '../../common/context/failures.ts'
 import { invalid, RequestError, SUCCESS } from '../../common/context/request.ts'
 import { whoLeads } from '../../common/context/role.ts'
 import { jsonResponse, Lazy } from '../../common/context/sliced-json.ts'
-import { callback, loaded } from '../../common/context/sliced-requests.ts'
+import { callback, loaded, type Steps } from '../../common/context/sliced-requests.ts'
 import type { ChangeFailure } from '../../common/context/state-changes.ts'
 import { appendFailure } from '../../common/messages/put-message.ts'
 import { topicToRead } from '../../common/topics/light-topics.ts'
 import { mayFilter } from '../backlog/message-accounting.ts'
 import { consumedTopics } from '../backlog/sources.ts'
 import { requireKnownPops } from '../backlog/unconsumed.ts'
-import type { AnyHandler, Handler, Needs, SlicedHandler } from '../context.ts'
+import type { AnyHandler, ConsumingContext, Handler, Needs, SlicedHandler } from '../context.ts'
 import { broadcastingDoubt, requireOffsetsOnBroker } from '../groups/offsets/broadcasting.ts'
 import {
   dropPassed,
   leftBehind,
   leftByReset,
   type ResetEntries,
+  removeWaiting,
   resetOffsets,
 } from './passed-messages.ts'
 
@@ -71,6 +73,7 @@ export const handleResetOffset: SlicedHandler = function* ({ ext }, context) {
     throw invalid('retries belong to no queue, so they can be dropped only for the whole topic')
   }
   if (drops) requireKnownPops(context, context.role.scope)
+  if (extBool(ext, 'dropDelayed', false)) yield* dropDelayed(topic, group, context)
   const read = (): ResetEntries => resetEntries(ext, topic, config.readQueueNums, context)
   const entries = yield* loaded(context, read)
   // A drop after a rewind would end the pops of the replayed messages too.
@@ -90,6 +93,16 @@ export const handleResetOffset: SlicedHandler = function* ({ ext }, context) {
   }
   const body = jsonBody({ offsetTable: table })
   return { ...SUCCESS, ext: counts, body, ...(remark !== undefined && { remark }) }
+}
+
+/** For the purge of an SQS queue. No consumer group gets these messages. */
+function* dropDelayed(topic: string, group: string, context: ConsumingContext): Steps {
+  if (sqsTopicOf(context.subscriptionGroups.get(group)) !== topic) {
+    throw invalid(`dropDelayed needs an SQS queue of ${topic}, and ${group} is not one`)
+  }
+  yield* removeWaiting(topic, context)
+  // Those that became due meanwhile precede this record, and so the reset passes them.
+  yield* confirmLeadership(context)
 }
 
 function resetEntries(

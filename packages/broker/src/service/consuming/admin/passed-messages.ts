@@ -119,18 +119,23 @@ function dropPops(names: readonly string[], group: string, context: ConsumingCon
   return skipped
 }
 
-/** They wait in a queue that all topics share, so their delivery leaves them out. */
-function* dropDelayed(group: string, scope: TermScope, context: ConsumingContext): Steps<number> {
+/** They wait in queues that all topics share, so their delivery leaves them out. */
+export function* removeWaiting(topic: string, context: ConsumingContext): Steps<boolean> {
   const { changes, store, topics } = context
+  const config = changes.latestTopic(topic, topics.get(topic))
+  if (config === undefined || changes.isBeingDeleted(topic)) return false
+  const attributes = withWaitingRemoved(config.attributes, store.dispatchedPosition)
+  yield* applied([{ ...config, attributes }], (one) => ({ kind: 'topic', config: one }), context)
+  return true
+}
+
+function* dropDelayed(group: string, scope: TermScope, context: ConsumingContext): Steps<number> {
   const topic = retryTopicOf(group)
   for (let step = 0; step < MAX_COUNTING_STEPS && !refreshLag(context); step++) yield
   requireKnownPops(context, scope)
   const skipped = context.openWork().delayedRetries.totalOf(topic)
-  const config = changes.latestTopic(topic, topics.get(topic))
-  if (config === undefined || changes.isBeingDeleted(topic)) return 0
   if (skipped === 0 && refreshLag(context)) return 0
-  const attributes = withWaitingRemoved(config.attributes, store.dispatchedPosition)
-  yield* applied([{ ...config, attributes }], (one) => ({ kind: 'topic', config: one }), context)
+  if (!(yield* removeWaiting(topic, context))) return 0
   addOtherMissed(context, topic, group, { expired: 0, skipped })
   return skipped
 }

@@ -13,6 +13,7 @@ import {
   SystemTopic,
 } from '@ringledger/protocol'
 import { orWhenCorrupt, PENDING, type ReadWait } from '@ringledger/store'
+import { type TopicConfig, waitingRemovedBelow } from '@ringledger/store/state'
 import { reusedBuffer } from '../../common/messages/read-message.ts'
 import { readQueued } from '../../common/messages/read-or-repair.ts'
 import type { Needs } from '../context.ts'
@@ -48,6 +49,8 @@ export class Census {
   readonly #context: CensusContext
   readonly #queues = new Map<string, Tracked>()
   readonly #counters = new Map<string, Counter>()
+  /** Of each counter's topic, when the counter began. */
+  readonly #removedBelow = new WeakMap<Counter, number>()
   #trackedCount = 0
   /** The verdicts on abandoned transactions include the log up to this position. */
   #judgedPosition = 0
@@ -61,6 +64,16 @@ export class Census {
   /** Its pending messages are dropped, even if the topic is created again. */
   onTopicDeleted(topic: string): void {
     for (const kind of PENDING_KINDS) this.#counters.delete(keyOf({ kind, topic }))
+  }
+
+  /** A purge drops the delayed messages of a topic. */
+  onTopicChanged({ topicName: topic, attributes }: TopicConfig): void {
+    for (const kind of ['timer', 'delayed'] as const) {
+      const counter = this.#counters.get(keyOf({ kind, topic }))
+      const isPurged =
+        counter && this.#removedBelow.get(counter) !== waitingRemovedBelow(attributes)
+      if (isPurged) this.#counters.delete(keyOf(counter))
+    }
   }
 
   /** One at a time. It makes no progress while `wait` is waiting. */
@@ -159,7 +172,10 @@ export class Census {
       if (found === 'unreadable') this.#isComplete = false
       if (typeof found !== 'object') return found
       const counter = this.#counters.get(keyOf(found)) ?? found
-      if (counter.messages++ === 0) this.#counters.set(keyOf(counter), counter)
+      if (counter.messages++ > 0) return counter
+      const attributes = this.#context.topics.get(counter.topic)?.attributes ?? {}
+      this.#removedBelow.set(counter, waitingRemovedBelow(attributes))
+      this.#counters.set(keyOf(counter), counter)
       return counter
     }
   }

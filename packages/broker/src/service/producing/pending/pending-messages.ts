@@ -69,6 +69,7 @@ export class PendingMessages implements BrokerService {
   }
 
   onRecord(record: StateRecord): void {
+    if (record.kind === 'topic') this.#census.onTopicChanged(record.config)
     if (record.kind !== 'deleteTopic') return
     if (isSystemTopic(record.topic)) this.onReplaced()
     else this.#census.onTopicDeleted(record.topic)

@@ -1,11 +1,17 @@
 /**
  * The timed-out messages of SQS queues. SQS honours a late delete or extension until the message is
  * received again, so their checkpoints stay open, and each pop claims only what it can take.
- * Invariant: the log knows nothing of this, so the next leader redelivers them.
+ * Invariants: the log knows nothing of this, so the next leader redelivers them; they never fill two
+ * pops in a row while new messages wait; none is claimed after its topic's retention period.
  */
 
-import { sqsTopicOf } from '@ringledger/protocol'
+import { MessageView, sqsTopicOf } from '@ringledger/protocol'
+import { type ConsumerGroupConfig, retentionMs } from '@ringledger/store/state'
 import { unitOf } from '../../../common/context/store-view.ts'
+import { sentMsOf } from '../../../common/messages/moved-messages.ts'
+import { peekKept } from '../../../common/messages/queue-reader.ts'
+import { bitCount } from '../../backlog/consumer-lag.ts'
+import { addOtherMissed } from '../../backlog/message-accounting.ts'
 import type { Needs } from '../../context.ts'
 import type { Checkpoint, PoppedQueue } from '../model/checkpoint.ts'
 import type { PopRequest } from '../model/pop-request.ts'
@@ -23,7 +29,16 @@ export interface Claim {
   readonly mask: number
 }
 
-type Context = Needs<'clock' | 'popLongPolls' | 'settings' | 'store' | 'subscriptionGroups'>
+/** What a pop takes of the timed-out messages. */
+export interface Selection {
+  readonly claims: readonly Claim[]
+  /** They leave no capacity for a new message. */
+  readonly fillsPop: boolean
+}
+
+type Context = Needs<
+  'clock' | 'offsets' | 'popLongPolls' | 'role' | 'settings' | 'store' | 'subscriptionGroups'
+>
 
 export class DueMessages {
   readonly #context: Context
@@ -33,6 +48,10 @@ export class DueMessages {
   readonly #claims = new WeakMap<Checkpoint, { mask: number; onCopied?: () => void }>()
   /** The callbacks of claims whose copies have committed, until dispatch has reached them. */
   readonly #copied: { readonly position: number; readonly onCopied: () => void }[] = []
+  /** The queues whose next pop takes new messages, if there are any. */
+  readonly #yielding = new WeakSet<ConsumerGroupConfig>()
+  /** For checkpoints of a retry topic: when each message was first stored, by its offset. */
+  readonly #sentMs = new WeakMap<Checkpoint, Map<number, number>>()
   #unswept: Iterator<Checkpoint> | undefined
   #sweepAtMs = 0
 
@@ -84,8 +103,19 @@ export class DueMessages {
     return this.#byGroup.size > 0 && this.#unclaimed(pop).next().done !== true
   }
 
+  /** Whether new messages come first, so that failing jobs cannot keep all workers busy. */
+  yields(group: string): boolean {
+    const config = this.#context.subscriptionGroups.get(group)
+    return config !== undefined && this.#yielding.has(config)
+  }
+
+  setYielding(group: string, isYielding: boolean): void {
+    const config = this.#context.subscriptionGroups.get(group)
+    if (config !== undefined) this.#yielding[isYielding ? 'add' : 'delete'](config)
+  }
+
   /** As many as the pop takes beside the copies that wait already. Runs as an attempt. */
-  select(pop: PopRequest): Claim[] {
+  select(pop: PopRequest): Selection {
     const { settings, store } = this.#context
     const { group, topic, maxMessages, maxBytes = settings.maxTransferBytesOnMessageInMemory } = pop
     let [count, sizeBytes] = [0, 0]
@@ -98,6 +128,7 @@ export class DueMessages {
     }
     const claims: Claim[] = []
     for (const checkpoint of this.#unclaimed(pop)) {
+      this.#expire(checkpoint)
       const queue = store.queues.find(checkpoint.queue.topic, checkpoint.queue.queueId)
       const mask = maskWhile(checkpoint, (offset) => {
         sizeBytes += STAMP_BYTES + (unitOf(queue, offset)?.sizeBytes ?? 0)
@@ -106,7 +137,34 @@ export class DueMessages {
       if (mask !== 0) claims.push({ checkpoint, mask })
       if (mask !== checkpoint.openMask) break
     }
-    return claims
+    return { claims, fillsPop: count >= maxMessages || sizeBytes >= maxBytes }
+  }
+
+  /** Ends the messages that are older than their topic's retention period. Runs as an attempt. */
+  #expire(checkpoint: Checkpoint): void {
+    const context = this.#context
+    const { topic, group, queueId } = checkpoint.queue
+    const popped = poppedTopicOf(topic, group)
+    const keptMs = retentionMs(context.store.state.topics.get(popped))
+    const queue = context.store.queues.find(topic, queueId)
+    if (keptMs === undefined || queue === undefined) return
+    const fromMs = context.clock.wallMs() - keptMs
+    const isCopyExpired = (offset: number): boolean => {
+      const known = this.#sentMs.getOrInsertComputed(checkpoint, () => new Map())
+      const bytes = known.has(offset) ? 'known' : peekKept(context, queue, offset)
+      if (typeof bytes !== 'string') known.set(offset, sentMsOf(new MessageView(bytes)))
+      return (known.get(offset) ?? fromMs) < fromMs
+    }
+    let mask = 0
+    for (const offset of checkpoint.openOffsets()) {
+      // Redelivery counts the messages that the log has lost.
+      if (offset < queue.keptMinOffset) continue
+      if (topic === popped ? offset < queue.minOffset : isCopyExpired(offset))
+        mask = (mask | checkpoint.bitOf(offset)) >>> 0
+    }
+    if (mask === 0) return
+    this.#log.timedOut(checkpoint, mask)
+    addOtherMissed(context, popped, group, { expired: bitCount(mask), skipped: 0 })
   }
 
   /** Calls back when a pop can find the copies, unless a delete has come first. */
@@ -142,6 +200,8 @@ export class DueMessages {
       }
       const { topic, queueId } = checkpoint.queue
       const first = reads.blocking('first offset', () => queues.keptMinOffset(topic, queueId))
+      // What needs the disk is in memory for the next sweep.
+      if (this.isOfQueue(checkpoint)) reads.prefetch(() => this.#expire(checkpoint))
       const mask = this.isOfQueue(checkpoint) ? maskWhile(checkpoint, (at) => at < first) : -1
       if (checkpoint.isDone) this.#forget(checkpoint)
       else if (mask !== 0) this.claim({ checkpoint, mask })

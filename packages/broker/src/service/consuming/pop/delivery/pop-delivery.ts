@@ -35,7 +35,7 @@ import type { ScannedQueue } from '../model/scanned-messages.ts'
 import type { OrderedQueues } from '../order/ordered-queues.ts'
 import type { CheckpointLog } from '../records/checkpoint-log.ts'
 import type { PopQueue } from '../records/pop-queue.ts'
-import type { Claim, DueMessages } from './due-messages.ts'
+import type { DueMessages, Selection } from './due-messages.ts'
 import type { Isolation } from './isolation.ts'
 import type { PopCursor } from './long-polling.ts'
 import { messageCountOf, type PopScanResult, type ScanOrder } from './pop-scan.ts'
@@ -45,7 +45,7 @@ import type { PrefetchLimit } from './prefetch-limit.ts'
 const REVIVE_QUEUE_ID = 0
 /** Time for the forwarding replica to return. Without it, a large message would wake every poll. */
 const CREDIT_MS = 20
-/** The longest that a pop of an SQS queue waits for copies, or for the records of a reset. */
+/** The longest that a pop of an SQS queue waits for copies, a reset, or its look-ahead. */
 const COMMIT_MS = 1_000
 /** For work that must outlive the client's connection. */
 export const NO_CLIENT: Ticket = { connectionId: -1, opaque: 0, oneWay: true, code: 0 }
@@ -157,16 +157,19 @@ export class PopDelivery<P extends Pop = Pop> {
       }
       const limits = quotas.capped(pop, most)
       const limited = limits === most && room >= pop.maxMessages ? pop : { ...pop, ...limits }
-      const claims = hasDue ? this.#due?.select(limited) : undefined
-      if (claims?.length) return { ...NOTHING, claims }
-      const found = this.#source.find(limited, order, memory.allowanceOf(ticket), nowMs)
-      this.#authorizeFound(pop, ticket, found)
-      return found
+      const find = (): PopScanResult => {
+        const found = this.#source.find(limited, order, memory.allowanceOf(ticket), nowMs)
+        this.#authorizeFound(pop, ticket, found)
+        return found
+      }
+      return hasDue ? this.#findOrClaim(limited, find) : find()
     }
     afterFetch(this.#context, ticket, read, (found) => {
+      if (pop.isOfQueue && mayClaim && found?.queues.length)
+        this.#due?.setYielding(pop.group, false)
       if (found === undefined) this.#source.wakeAnother(pop)
       else if (found.queues.length > 0) this.#deliver(pop, ticket, found)
-      else if (found.claims) this.#awaitCopies(pop, ticket, found.claims)
+      else if (found.due) this.#awaitCopies(pop, ticket, found.due)
       else if (found.neededBytes) this.#holdBack(pop, ticket, found, found.neededBytes)
       else if (limit.isFull(pop.group)) this.#reject(pop, ticket, limit.reject(pop.group))
       else this.#wait(pop, ticket, found, clock.monotonicMs())
@@ -176,9 +179,18 @@ export class PopDelivery<P extends Pop = Pop> {
     })
   }
 
+  #findOrClaim(pop: P, find: () => PopScanResult): PopScanResult {
+    const due = this.#due?.select(pop)
+    if (!due?.claims.length) return find()
+    const yields = due.fillsPop && this.#due?.yields(pop.group)
+    const found = yields && !this.#log.limit.isFull(pop.group) ? find() : NOTHING
+    return found.queues.length > 0 ? found : { ...NOTHING, due }
+  }
+
   /** No new message wakes it, because the copies would then wait without a receipt. */
-  #awaitCopies(pop: P, ticket: Ticket, claims: readonly Claim[]): void {
+  #awaitCopies(pop: P, ticket: Ticket, { claims, fillsPop }: Selection): void {
     const { clock, pullLongPolls, longPolls } = this.#context
+    this.#due?.setYielding(pop.group, fillsPop)
     const resume = (): void => this.#resume(pop, ticket, false, false)
     const untilMs = clock.monotonicMs() + COMMIT_MS
     if (!pullLongPolls.suspendUntil(ticket, untilMs, resume)) throw appendFailure('BUSY')
@@ -243,7 +255,8 @@ export class PopDelivery<P extends Pop = Pop> {
 
   #wait(pop: P, ticket: Ticket, found: PopScanResult, nowMs: number): void {
     const { restCount, hasUnread, delayMs, isOverQuota, isAtLimit } = found
-    const deadlineMs = pop.deadlineMs + (pop.isOfQueue && this.#awaitsReset(pop) ? COMMIT_MS : 0)
+    const isUnfinished = pop.isOfQueue && (hasUnread || this.#awaitsReset(pop))
+    const deadlineMs = pop.deadlineMs + (isUnfinished ? COMMIT_MS : 0)
     const isOver = nowMs >= deadlineMs || this.#context.role.isDraining
     // The message that has woken this pop is still there.
     if (isAtLimit) this.#source.wakeAnother(pop)
@@ -294,7 +307,8 @@ export class PopDelivery<P extends Pop = Pop> {
     memory.count(ticket, sizeBytes)
     quotas.chargeReceive(pop, messageCountOf(found.queues), sizeBytes)
     const endPosition = store.dispatchedPosition
-    const taken = { pop, ticket, found, sizeBytes, popTimeMs: clock.wallMs(), endPosition }
+    const popTimeMs = this.#repeatedPopTimeMs(pop, found) ?? clock.wallMs()
+    const taken = { pop, ticket, found, sizeBytes, popTimeMs, endPosition }
     try {
       if (pop.isOrdered) this.#takeOrdered(taken)
       else this.#takeUnordered(taken)
@@ -302,6 +316,16 @@ export class PopDelivery<P extends Pop = Pop> {
       // A position that has moved without its checkpoint would skip messages.
       throw interrupted('taking the messages of a pop', error)
     }
+  }
+
+  /** In SQS, a receive that repeats its attempt id returns the same receipt handles. */
+  #repeatedPopTimeMs(pop: P, { queues }: PopScanResult): number | undefined {
+    if (!pop.isOfQueue || pop.attemptId === undefined) return undefined
+    const { windows } = this.#ordered
+    return queues
+      .map(({ topic, queueId }) => windows.get(topic, pop.group, queueId))
+      .map((window) => window?.deliveryOfAttempt(pop.attemptId)?.popTimeMs)
+      .find((timeMs) => timeMs !== undefined)
   }
 
   #takeUnordered(taken: TakenPop<P>): void {

@@ -44,7 +44,7 @@ import { keyOfMessage } from '../order/message-key.ts'
 import type { Windows } from '../order/windows.ts'
 import type { PopPositions } from '../records/pop-positions.ts'
 import { type Cursor, type CursorQueue, mayHaveMessages, mayHaveRetries } from './cursors.ts'
-import type { Claim } from './due-messages.ts'
+import type { Selection } from './due-messages.ts'
 import type { Isolation } from './isolation.ts'
 
 const MAX_STARTS = 2
@@ -75,7 +75,7 @@ export interface PopScanResult {
   /** There was no scan, because the push consumer holds as many messages as it may. */
   readonly isAtLimit?: boolean
   /** There was no scan, because these timed-out messages of an SQS queue come first. */
-  readonly claims?: readonly Claim[]
+  readonly due?: Selection
   /** Above 0: the scan has stopped at a message of this size, because of its allowance. */
   readonly neededBytes?: number
   /** The light queue of that message, if it is in a lite topic. */
@@ -392,7 +392,9 @@ export class PopScan {
 
   /** Reads further messages into the window until so many keys are ready. */
   #lookAhead(pop: PopRequest, queue: QueueView, window: KeyWindow, keyCount: number): void {
-    for (let count = 0; window.ready.size < keyCount; count++) {
+    // Keys that keep failing are ready again at once, and must not hide those behind the window.
+    const leastCount = window.ready.values().next().value?.delivery === undefined ? 0 : 1
+    for (let count = 0; count < leastCount || window.ready.size < keyCount; count++) {
       const from = window.readOffset
       const maxMessages = window.readableCount(MAX_MESSAGES_PER_POP)
       if (maxMessages === 0 || from >= queue.maxOffset) return
