@@ -128,7 +128,13 @@ class Run {
       if (VisibilityTimeout === 0) return
     }
     state.isOffered = true
-    await this.call(this.worker, 'deleteMessage', { QueueUrl, ReceiptHandle })
+    const failure = await this.call(this.worker, 'deleteMessage', {
+      QueueUrl,
+      ReceiptHandle,
+    }).catch((error) => error)
+    // A FIFO queue delivers the message again after a late delete.
+    if (QueueUrl.endsWith('.fifo') && /has expired/.test(failure.message)) return
+    assert.ifError(failure instanceof Error ? failure : undefined)
     if (!state.isDeleted) this.deletedCount += 1
     state.isDeleted = true
     this.progress.emit('step')

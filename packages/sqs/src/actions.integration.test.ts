@@ -85,6 +85,15 @@ test('a late delete counts until the message is received again', async () => {
   assert.deepEqual(await scene.counts(QueueUrl), [0, 0, 0])
 })
 
+test('a FIFO queue rejects a late delete, and keeps the message', async () => {
+  const QueueUrl = await scene.queue('late-2.fifo', { ContentBasedDeduplication: 'true' })
+  await sqs.sendMessage({ QueueUrl, MessageBody: 'slow job', MessageGroupId: 'a' })
+  const [{ ReceiptHandle }] = await scene.receive(QueueUrl, 1, { VisibilityTimeout: 0 })
+  await countsBecome(QueueUrl, [1, 0, 0])
+  await fails(sqs.deleteMessage({ QueueUrl, ReceiptHandle }), 'InvalidParameterValue', /expired/)
+  assert.deepEqual(await scene.counts(QueueUrl), [1, 0, 0])
+})
+
 test('each entry of a batch has its own outcome', async () => {
   const QueueUrl = await scene.queue('batches', { MaximumMessageSize: '1024' })
   const sent = await sqs.sendMessageBatch({

@@ -66,6 +66,10 @@ class Semantics(unittest.TestCase):
             queue.send("job")
             message = queue.next(VisibilityTimeout=1)
             queue.reaches(1, 0, 0)
+            if queue.key:
+                with self.assertRaisesRegex(sqs.exceptions.ClientError, "has expired"):
+                    queue.delete(message)
+                queue.hide(message, 300)
             queue.delete(message)
             self.assertEqual(queue.receive(WaitTimeSeconds=1), [])
             queue.reaches(0, 0, 0)

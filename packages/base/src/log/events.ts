@@ -490,7 +490,7 @@ export const LOG_EVENTS = {
   'timer.message_dropped': {
     level: 'warn',
     meaning:
-      'A delayed or timer message cannot be delivered and was dropped. Check that its topic exists, unless `--dropRetries` was used.',
+      'A delayed or timer message cannot be delivered and was dropped. Check that its topic exists, unless `--dropRetries` or `PurgeQueue` was used.',
   },
   'transaction.abandoned': {
     level: 'warn',

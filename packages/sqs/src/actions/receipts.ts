@@ -31,9 +31,14 @@ export interface Receipt extends Job {
 
 const HANDLE = /^\d{1,15} (\d{1,15}) \d{1,15} \d{1,9} [0-2] (\S{1,255}) \d{1,9} \d{1,15} \d{1,15}$/
 const MAX_HANDLE_LENGTH = 1_024
+/** Longer than a delete is repeated. */
+const MOVED_SECONDS = 10
 const VISIBILITY = SQS_RANGES[SqsAttribute.VISIBILITY]
 /** The statuses for a message that was deleted, or received again. */
 const GONE: readonly number[] = [GrpcCode.INVALID_RECEIPT_HANDLE, GrpcCode.MESSAGE_NOT_FOUND]
+
+const EXPIRED =
+  'the receipt handle has expired, so the message will be received again: raise VisibilityTimeout, or extend it in time'
 
 export function handleOf({ name }: Pick<Queue, 'name'>, receiptHandle: string): string {
   return Buffer.from(`${name} ${receiptHandle}`).toString('base64url')
@@ -87,8 +92,22 @@ async function deleteAll(
   return outcomes
 }
 
-/** Gives each receipt its outcome. All are of one broker group. An old one succeeds, as in SQS. */
-export function acknowledge(
+/** After its copy is stored. If this fails, the message is received again. */
+export async function removeMoved(
+  receiptHandle: string,
+  queue: Queue,
+  user: User,
+  services: Services,
+): Promise<void> {
+  const ReceiptHandle = handleOf(queue, receiptHandle)
+  // The receiver's timeout may have been 0, and a FIFO queue takes no late delete.
+  const longer = { ReceiptHandle, VisibilityTimeout: MOVED_SECONDS }
+  if (queue.isFifo) await changeVisibility(longer, queue, user, services).catch(asOutcome)
+  await acknowledge([readHandle(ReceiptHandle, queue)], queue, user, services)
+}
+
+/** Gives each receipt its outcome. All are of one broker group. An old one fails only in a FIFO queue. */
+function acknowledge(
   receipts: readonly Receipt[],
   queue: Queue,
   user: User,
@@ -99,9 +118,11 @@ export function acknowledge(
     const request = { ...resourcesOf(queue), entries: open }
     const [{ status, entries }] = await group.call('AckMessage', request, user)
     if (entries.length !== open.length) throw group.errorOf(status)
-    return entries.map(({ status }) =>
-      status.code === GrpcCode.OK || GONE.includes(status.code) ? {} : group.errorOf(status),
-    )
+    return entries.map(({ status }) => {
+      if (status.code === GrpcCode.OK) return {}
+      if (!GONE.includes(status.code)) return group.errorOf(status)
+      return queue.isFifo ? invalid(EXPIRED) : {}
+    })
   })
 }
 

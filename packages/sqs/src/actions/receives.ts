@@ -25,7 +25,7 @@ import {
   uuidOf,
 } from './messages.ts'
 import { ACCOUNT, arnOf, isQueueAttribute, numberOf, redriveTargetOf } from './queue-attributes.ts'
-import { acknowledge, changeVisibility, handleOf, readHandle } from './receipts.ts'
+import { changeVisibility, handleOf, removeMoved } from './receipts.ts'
 import { checkedToken, type Send, store } from './sends.ts'
 
 type Request = Requests['ReceiveMessage']
@@ -216,9 +216,7 @@ class Receive {
       services.messageCounts.not_redriven += 1
       return false
     }
-    // If this fails, the next receive moves the message again.
-    const receipt = readHandle(handleOf(queue, message.systemProperties.receiptHandle), queue)
-    await acknowledge([receipt], queue, user, services)
+    await removeMoved(message.systemProperties.receiptHandle, queue, user, services)
     services.messageCounts.redriven += 1
     return true
   }

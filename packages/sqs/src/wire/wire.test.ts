@@ -153,7 +153,8 @@ test("botocore's signature passes, and covers every part of its request", () => 
   ]) {
     fails(() => verify(change), 'SignatureDoesNotMatch')
   }
-  for (const authorization of ['Basic eDp4', headers.authorization.replace(';x-amz-target', '')]) {
+  const signing = (names) => headers.authorization.replace(';x-amz-target', names)
+  for (const authorization of ['Basic eDp4', signing(''), signing(';x-amz-target;host')]) {
     fails(() => verify({ headers: { authorization } }), 'IncompleteSignature')
   }
 })

@@ -124,6 +124,18 @@ export class Queue {
     }
   }
 
+  /** A FIFO queue rejects a delete after the timeout, and accepts none without effect. */
+  onDeleted(message: Message, handle: string, isAccepted: boolean, span: Span): void {
+    const { name, isDeleted, hiddenUntil, mayBeExpired } = message
+    if (this.isFifo && !isDeleted) {
+      const isLate = isSure(message) && isVisible(message, span.fromMs)
+      const isOld = handle !== message.handles.at(-1) && !mayBeExpired
+      ensure(!isAccepted || !(isLate || isOld), `a late delete of ${name} is accepted`)
+      if (!isAccepted && span.toMs >= hiddenUntil[0] - SLACK_MS) return
+    }
+    if (this.onUsed(message, handle, isAccepted)) message.isDeleted = true
+  }
+
   /** A handle counts until its message is received again or deleted. */
   onUsed(message: Message, handle: string, isAccepted: boolean): boolean {
     const isValid = handle === message.handles.at(-1) && !message.isDeleted

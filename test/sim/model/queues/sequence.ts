@@ -216,9 +216,9 @@ export class QueuesSequence {
     const { address } = brokers.find(({ name }) => name === message.broker) as Broker
     const fromMs = loop.nowMs
     const isAccepted = await this.#worker.use(address, queue, handle, byMs)
-    const hasCounted = queue.onUsed(message, handle, isAccepted)
-    if (byMs === undefined) message.isDeleted ||= hasCounted
-    else if (hasCounted) message.hiddenUntil = [fromMs + byMs, loop.nowMs + byMs]
+    if (byMs === undefined) queue.onDeleted(message, handle, isAccepted, this.#spanFrom(fromMs))
+    else if (queue.onUsed(message, handle, isAccepted))
+      message.hiddenUntil = [fromMs + byMs, loop.nowMs + byMs]
     else ensure(!isAccepted || message.isUnsure, `an old handle extends ${message.name}`)
   }
 

@@ -14,7 +14,14 @@ import {
   statusOf,
   writeStatus,
 } from '@ringledger/grpc'
-import { isReaderName, publicNameOf, RequestCode, ResponseCode } from '@ringledger/protocol'
+import {
+  isReaderName,
+  orderLevelOf,
+  publicNameOf,
+  RequestCode,
+  ResponseCode,
+  sqsTopicOf,
+} from '@ringledger/protocol'
 import { needsWorkaround } from '../../shared/client-workarounds.ts'
 import { type AckEntry, ackResponse, readAck, withElement } from '../../shared/grpc/ack-fields.ts'
 import { Hop, RENEWED_MS } from '../../shared/grpc/call-header.ts'
@@ -133,7 +140,10 @@ function acknowledgeOwn(call: GrpcCall, request: AckRequest): void {
 /** Before the receipt expires, only an earlier acknowledgement can have closed a message. */
 function closedStatus(call: GrpcCall, message: PoppedMessage, lite: string): Status | undefined {
   const { popTimeMs, invisibleMs } = message.receipt
-  const { clock, skipped } = call.context
+  const { clock, skipped, subscriptionGroups } = call.context
+  const config = subscriptionGroups.get(message.group)
+  // In a FIFO queue of SQS, only the receipt of a finished message gets here.
+  if (sqsTopicOf(config) !== undefined && orderLevelOf(config) !== undefined) return undefined
   if (clock.wallMs() + skipped.sinceTimeMs(popTimeMs) >= popTimeMs + invisibleMs) return EXPIRED
   try {
     if (lite === '') checkPopped(message, call.context)

@@ -121,7 +121,12 @@ for (const kind of Object.keys(KINDS)) {
       const [again] = receive(broker, 1)
       assert.equal(attempts([again]), 'a0:2')
       assert.deepEqual([remove(broker, a), extend(broker, a, 0)], [INVALID, INVALID])
+      if (kind === 'FIFO') {
+        assert.equal(remove(broker, b), INVALID, 'a late delete needs an extension first')
+        assert.equal(extend(broker, b, 1_000), OK)
+      }
       assert.deepEqual([remove(broker, b), extend(broker, c, 60_000)], [OK, OK])
+      if (kind === 'FIFO') assert.equal(remove(broker, b), OK, 'a repetition succeeds')
       assertLag(broker, 2, 2)
       happen(broker)
       assert.equal(attempts(receive(broker)), 'd0:2 e0:1')
@@ -220,7 +225,7 @@ for (const kind of Object.keys(KINDS)) {
     assert.equal(noticed(), undefined)
     broker.advance(TIMEOUT_MS)
     assert.equal(noticed().ext.hasMsg, 'true')
-    assert.equal(remove(broker, second), OK)
+    assert.deepEqual([extend(broker, second, 1_000), remove(broker, second)], [OK, OK])
     assert.equal(notice(broker, kind)().ext.hasMsg, 'false')
     assertLag(broker, 0, 0)
   })
@@ -234,8 +239,8 @@ for (const kind of Object.keys(KINDS)) {
     const again = waiting.map((one) => messagesIn(one())[0].text)
     const others = held.filter(({ text }) => !again.includes(text))
     assert.deepEqual(
-      others.map((one) => remove(broker, one)),
-      [OK],
+      others.flatMap((one) => [extend(broker, one, 1_000), remove(broker, one)]),
+      [OK, OK],
     )
     assertLag(broker, 0, 3)
   })

@@ -15,6 +15,7 @@ import {
 } from '@ringledger/protocol'
 import { addToCount, countIn } from '../../../shared/counts.ts'
 import type { Needs } from '../context/context.ts'
+import { sentMsOf } from '../messages/moved-messages.ts'
 import { encodeCopy, tryEncodeCopy } from '../messages/put-message.ts'
 import type { RetryTarget } from './retry-writer.ts'
 
@@ -61,6 +62,11 @@ const FIRST_POP: Stamp = [
     return isFirst || !properties.has(Name.FIRST_POP_TIME) ? popTime : undefined
   },
 ]
+/** The retention period of an SQS queue counts from the send. */
+const SENT_TIME: Stamp = [
+  Name.FIRST_STORE_TIME,
+  ({ original }, { isOfQueue }) => (isOfQueue ? String(sentMsOf(original)) : undefined),
+]
 /** They describe the way into the topic that the message leaves. */
 const ROUTE = [
   ...[Name.DELAY, Name.RETRY_TOPIC, Name.POP_CK, Name.FIRST_POP_TIME, Name.ORIGIN_GROUP],
@@ -93,7 +99,7 @@ const POPPED: Rule = {
   attempts: (original) => addToCount(ownAttempts(original), 1),
   clearedFlags: MessageSysFlag.TRANSACTION_MASK | MessageSysFlag.INNER_BATCH,
   dropped: [],
-  stamps: [OWNER, FIRST_POP, [Name.ORIGIN_MESSAGE_ID, idWithoutKey]],
+  stamps: [OWNER, FIRST_POP, [Name.ORIGIN_MESSAGE_ID, idWithoutKey], SENT_TIME],
   whenFull: 'keep the old values',
 }
 

@@ -1,7 +1,7 @@
 /**
  * Acknowledges popped messages and changes their invisible time, for ordinary and lite topics.
  * Invariants: a late or repeated acknowledgement gets the same response as the first; one in time
- * succeeds only if it takes effect.
+ * succeeds only if it takes effect. In a FIFO queue of SQS, a late one is void.
  */
 
 import type { ErrorCode } from '@ringledger/base'
@@ -103,17 +103,23 @@ export class AckRequests {
       if (done?.ok === false) result = this.#failure(done.code)
       if (waiting === 0) respond(result)
     }
+    const reportFinished = (message: Message, isVoid: boolean): void => {
+      if (onFinished !== undefined) onFinished(message, isVoid)
+      else if (isVoid && result === SUCCESS) result = VOID_RECEIPT
+    }
     const take = (message: Message): OpenRecord | undefined => {
       const checkpoint = this.#find(message)
       if (checkpoint === undefined || checkpoint.openBit(message.offset) === 0) {
-        const isVoid = this.isVoid(message)
-        if (onFinished !== undefined) onFinished(message, isVoid)
-        else if (isVoid && result === SUCCESS) result = VOID_RECEIPT
+        reportFinished(message, this.isVoid(message))
       }
       return this.#acknowledgeOne(message, checkpoint, onDone)
     }
     let last: OpenRecord | undefined
     for (const message of messages) {
+      if (this.#isLateForQueue(message)) {
+        reportFinished(message, true)
+        continue
+      }
       if (last !== undefined && this.#acknowledgeToo(message, last)) continue
       waiting += 1
       if (this.#isEarly(message)) {
@@ -124,6 +130,12 @@ export class AckRequests {
       } else last = take(message) ?? last
     }
     onDone()
+  }
+
+  #isLateForQueue(message: PoppedMessage): boolean {
+    const { reviveQueueId, popTimeMs } = message.receipt
+    if (reviveQueueId !== ORDERED_QUEUE_ID) return false
+    return this.#ordered.isLateForQueue(message, message.offset, popTimeMs)
   }
 
   /** Whether the migration may still find the receipt's checkpoint. */

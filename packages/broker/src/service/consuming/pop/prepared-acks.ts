@@ -84,6 +84,7 @@ export class PreparedAcks {
 
   #find(queue: AckedQueue, call: PreparedCall): Checkpoint | undefined {
     if (call.reviveQueueId === ORDERED_QUEUE_ID) {
+      if (this.#ordered.isLateForQueue(queue, call.offset, call.popTimeMs)) return undefined
       return this.#ordered.find(queue, call.offset, call.popTimeMs)
     }
     if (queue.unordered?.isDropped === false) {

@@ -6,6 +6,7 @@
  */
 
 import { assert } from '@ringledger/base'
+import { sqsTopicOf } from '@ringledger/protocol'
 import type { AppendResult } from '../../../../shared/core-port-api.ts'
 import { isLiteQueue } from '../../../common/topics/lite-names.ts'
 import type { OnWritten } from '../../groups/revive-queue.ts'
@@ -200,6 +201,16 @@ export class OrderedQueues implements OrderedRecords {
   find(queue: PoppedQueue, offset: number, popTimeMs: number): Checkpoint | undefined {
     const delivery = this.deliveryOf(queue, offset)
     return delivery?.popTimeMs === popTimeMs && delivery.id >= 0 ? delivery : undefined
+  }
+
+  /** A FIFO queue of SQS rejects a delete after the visibility timeout, unless it is a repetition. */
+  isLateForQueue(queue: PoppedQueue, offset: number, popTimeMs: number): boolean {
+    const { clock, subscriptionGroups } = this.#context
+    if (sqsTopicOf(subscriptionGroups.get(queue.group)) === undefined) return false
+    const delivery = this.find(queue, offset, popTimeMs)
+    if (delivery === undefined) return !this.isFinished(queue, offset)
+    const bit = delivery.openBit(offset)
+    return bit !== 0 && visibleAtMsOf(delivery.order, bit) <= clock.monotonicMs()
   }
 
   /** Whether the message will not be delivered again. */
