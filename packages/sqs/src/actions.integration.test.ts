@@ -14,6 +14,7 @@ after(async () => {
 })
 
 const text = (StringValue, DataType = 'String') => ({ DataType, StringValue })
+const FIFO_ENTRY = { MessageBody: 'x', MessageGroupId: 'a', MessageDeduplicationId: 'b' }
 const bodiesOf = (messages) => messages.map(({ Body }) => Body)
 const entriesOf = (list) => list.map((entry, at) => ({ Id: `e${at}`, ...entry }))
 const arnOf = (name) => `arn:aws:sqs:us-east-1:000000000000:${name}`
@@ -141,12 +142,6 @@ test('invalid requests get the errors of SQS', async () => {
   const [QueueUrl, fifo] = [await scene.queue('errors'), await scene.queue('errors-2.fifo')]
   const send = (more) => sqs.sendMessage({ QueueUrl, MessageBody: 'x', ...more })
   const batch = (Entries) => sqs.sendMessageBatch({ QueueUrl, Entries })
-  const whole = { MessageBody: 'x', MessageGroupId: 'a', MessageDeduplicationId: 'b' }
-  const fifoBatch = (ids) =>
-    sqs.sendMessageBatch({
-      QueueUrl: fifo,
-      Entries: entriesOf([whole, { MessageBody: 'x', ...ids }]),
-    })
   const create = (Attributes, QueueName = 'other') => sqs.createQueue({ QueueName, Attributes })
   const many = (count, one) => Array.from({ length: count }, (_, at) => one(at))
   const INVALID = 'InvalidParameterValue'
@@ -167,9 +162,7 @@ test('invalid requests get the errors of SQS', async () => {
     ],
     [() => send({ QueueUrl: fifo }), 'MissingParameter', /MessageGroupId/],
     [() => send({ QueueUrl: fifo, MessageGroupId: 'a' }), INVALID, /ContentBased/],
-    [() => send({ QueueUrl: fifo, ...whole, DelaySeconds: 1 }), INVALID, /DelaySeconds/],
-    [() => fifoBatch({ MessageDeduplicationId: 'a' }), 'MissingParameter', /MessageGroupId/],
-    [() => fifoBatch({ MessageGroupId: 'a' }), INVALID, /ContentBased/],
+    [() => send({ QueueUrl: fifo, ...FIFO_ENTRY, DelaySeconds: 1 }), INVALID, /DelaySeconds/],
     [() => create({ FifoQueue: 'false' }), 'InvalidAttributeName'],
     [
       () => sqs.getQueueAttributes({ QueueUrl, AttributeNames: ['FifoQueue'] }),
@@ -207,6 +200,18 @@ test('invalid requests get the errors of SQS', async () => {
   for (const [call, name, message = /./] of cases)
     await assert.rejects(call(), { name, message }, String(call))
   for (const url of [QueueUrl, fifo]) assert.deepEqual(await scene.counts(url), [0, 0, 0])
+})
+
+test('an entry without its ids fails the whole batch of a FIFO queue', async () => {
+  const QueueUrl = await scene.queue('no-ids.fifo')
+  const batch = (ids) =>
+    sqs.sendMessageBatch({
+      QueueUrl,
+      Entries: entriesOf([FIFO_ENTRY, { MessageBody: 'x', ...ids }]),
+    })
+  await fails(batch({ MessageDeduplicationId: 'a' }), 'MissingParameter', /MessageGroupId/)
+  await fails(batch({ MessageGroupId: 'a' }), 'InvalidParameterValue', /ContentBased/)
+  assert.deepEqual(await scene.counts(QueueUrl), [0, 0, 0])
 })
 
 test('the largest message and the largest attributes pass', async () => {

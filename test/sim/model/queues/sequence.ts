@@ -181,7 +181,7 @@ export class QueuesSequence {
 
   /**
    * `fail QUEUE count=N`: a worker releases every job at once. Each message that is visible must be
-   * received all the same, within two receives per message. One that is unsure may have a duplicate.
+   * received all the same, within two receives per message. An unsure one may have a duplicate.
    */
   async #failAll(queue: Queue, broker: Broker, step: Step): Promise<void> {
     if (this.#paused.has(broker)) return

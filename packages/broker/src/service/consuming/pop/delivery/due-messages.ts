@@ -1,8 +1,8 @@
 /**
  * The timed-out messages of SQS queues. SQS honours a late delete or extension until the message is
  * received again, so their checkpoints stay open, and each pop claims only what it can take.
- * Invariants: the log knows nothing of this, so the next leader redelivers them; they never fill two
- * pops in a row while new messages wait; none is claimed after its topic's retention period.
+ * Invariants: the log knows nothing of this, so the next leader redelivers them; they never fill
+ * two pops in a row while new messages wait; none is claimed after its topic's retention period.
  */
 
 import { MessageView, sqsTopicOf } from '@ringledger/protocol'
