@@ -71,6 +71,8 @@ for (const hosts of ['DNS names', 'addresses']) {
     after(() => operator.remove())
 
     for (const example of examples) {
+      // Its guide says that it cannot use TLS to an IP address.
+      if (example.name === 'nodejs-grpc' && hosts === 'addresses') continue
       it(`serves the program of the ${example.name} guide`, () => runExample(operator, example))
     }
   })
