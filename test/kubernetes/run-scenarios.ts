@@ -9,7 +9,7 @@ import { Release } from './release.ts'
 import { installChart, SCENARIOS } from './scenarios.ts'
 import type { Impact } from './traffic.ts'
 
-function imageOf(checkout: string): Record<string, string> {
+export function imageOf(checkout: string): Record<string, string> {
   const { version } = JSON.parse(readFileSync(join(checkout, 'package.json'), 'utf8'))
   return { [`ringledger:${version}`]: checkout }
 }
