@@ -8,7 +8,7 @@ export function firstNotBefore(
 ): number {
   let low = from
   for (let high = to; low < high;) {
-    const middle = Math.floor((low + high) / 2)
+    const middle = low + Math.floor((high - low) / 2)
     if (isBefore(middle)) low = middle + 1
     else high = middle
   }

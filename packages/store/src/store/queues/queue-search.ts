@@ -49,7 +49,8 @@ function firstWhere(
   let from = low
   let to = high
   while (from < to) {
-    const middle = Math.floor((from + to) / 2)
+    // A light queue's offsets can be so large that their sum is inexact.
+    const middle = from + Math.floor((to - from) / 2)
     const probe = nextUnit(queue, middle, to, unit)
     if (probe === to || isLater(unit)) to = middle
     else from = probe + 1

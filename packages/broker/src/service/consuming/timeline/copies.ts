@@ -289,7 +289,7 @@ export function* firstAfter(
   let low = yield* step(context, () => queue.firstStoredOffset)
   let high = queue.maxOffset
   while (low < high) {
-    const middle = Math.floor((low + high) / 2)
+    const middle = low + Math.floor((high - low) / 2)
     const [unit] = yield* unitsOf(context, queue, middle, 1)
     // Fillers stand for deleted messages, which are older.
     if (unit !== undefined && unit.physicalOffset > physicalOffset) high = middle
