@@ -30,7 +30,6 @@ before(async () => {
   cluster = await Cluster.start({ nodes: 3, settings })
   site.nameServer = cluster.nameServer
   site.broker = cluster.addressOf(await cluster.leader())
-  await site.createUser(['Sub'])
 })
 after(() => cluster.stop())
 
@@ -63,8 +62,9 @@ async function run(t, seed: number, onCall?: () => void) {
     queues: 2,
     group: { ...ORDERS[order], retryMaxTimes: retries },
   })
+  const credentials = await site.createWorker(group)
   const open = async () => {
-    const { client } = await site.connect(t, { tls: undefined })
+    const { client } = await site.connect(t, { tls: undefined, credentials })
     return client.topic(group, { valueEncoding: 'json' })
   }
   const keys = range(JOBS).map(() => `key-${randomBetween(random, 0, 5)}`)
@@ -172,7 +172,7 @@ describe('without a fault, attempts are the failed calls, and no job runs twice'
 
 test('mqadmin shows why a job has failed', async (t) => {
   const group = await site.create({ group: { retryMaxTimes: 0 } })
-  const topic = (await site.connect(t, { tls: undefined })).client.topic(group)
+  const topic = (await site.connect(t, { tls: undefined, credentials: ADMIN })).client.topic(group)
   await topic.send(Buffer.from('1'))
   topic.consume({ group }, () => Promise.reject(new Error('550\u0001no such\nmailbox')))
   await deadLetters(group, 1)

@@ -34,16 +34,29 @@ export class Site {
     return { nameServers: this.nameServer, credentials: SHOP, tls, sendTimeoutMs: 60_000 }
   }
 
-  /** Apache's broker also needs `Get` on a consumer group. */
-  async createUser(onGroups = ['Sub', 'Get']): Promise<void> {
-    const { accessKey: username, secretKey: password } = SHOP
+  /** Apache's broker needs `Get` on a consumer group. */
+  createUser(): Promise<void> {
+    return this.#createUser(SHOP, {
+      'Topic:shop*': ['Pub', 'Sub'],
+      'Topic:%DLQ%shop*': ['Sub'],
+      'Group:shop*': ['Sub', 'Get'],
+    })
+  }
+
+  /** A user with exactly the permissions that the guide lists for a topic and its consumer group. */
+  async createWorker(name: string): Promise<typeof SHOP> {
+    const user = { accessKey: name, secretKey: `${name}-secret` }
+    await this.#createUser(user, { [`Topic:${name}`]: ['Pub', 'Sub'], [`Group:${name}`]: ['Sub'] })
+    return user
+  }
+
+  async #createUser(credentials: typeof SHOP, allowed: Record<string, string[]>): Promise<void> {
+    const { accessKey: username, secretKey: password } = credentials
     const user = { username, password, userType: 'Normal' }
     await this.admin(RequestCode.AUTH_CREATE_USER, { username }, user)
-    const entries = [
-      { resource: 'Topic:shop*', actions: ['Pub', 'Sub'] },
-      { resource: 'Topic:%DLQ%shop*', actions: ['Sub'] },
-      { resource: 'Group:shop*', actions: onGroups },
-    ].map((entry) => ({ ...entry, decision: 'Allow' }))
+    const entries = Object.entries(allowed).map(([resource, actions]) => {
+      return { resource, actions, decision: 'Allow' }
+    })
     const subject = `User:${username}`
     const acl = { subject, policies: [{ policyType: 'Custom', entries }] }
     await this.admin(RequestCode.AUTH_CREATE_ACL, { subject }, acl)

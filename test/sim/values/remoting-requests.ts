@@ -82,6 +82,8 @@ const USUAL: Templates = {
   withSlowFailovers: true,
   ...same(true, 'withKeyedTopics withLastDue withRestore withLimits cleanOffset removeOffset'),
   checkDeletion: true,
+  ...same(true, 'failed dropDelayed'),
+  reason: 'no such mailbox',
   ...same(true, 'dropRetries setZeroIfNotFound jstackEnable _UNIQUE_KEY_QUERY isDeleted distant'),
   ...same(true, 'fromTransactionCheck __ZONE_MODE asRegistered acceptStandardJsonOnly standby'),
   ...same(true, 'enableActingMaster followersTakeSends hasAllTopics leaderless isReserved'),
@@ -159,7 +161,7 @@ const CONSUMERS: Rows = {
   POLLING_INFO: ['consumerGroup topic queueId'],
   ACK_MESSAGE: [ACK, { offset: '$popOffset' }],
   CHANGE_MESSAGE_INVISIBLETIME: [
-    `${ACK} invisibleTime suspend? clientId?`,
+    `${ACK} invisibleTime suspend? failed? clientId?`,
     { offset: '$popOffset' },
   ],
   BATCH_ACK_MESSAGE: [
@@ -175,7 +177,7 @@ const CONSUMERS: Rows = {
     }),
   ],
   CONSUMER_SEND_MSG_BACK: [
-    'group delayLevel originMsgId maxReconsumeTimes?',
+    'group delayLevel originMsgId maxReconsumeTimes? reason?',
     { offset: '$sentPosition' },
   ],
   QUERY_CONSUMER_OFFSET: ['consumerGroup topic queueId setZeroIfNotFound?'],
@@ -306,7 +308,9 @@ const ADMINISTRATION: Rows = {
   GET_BROKER_CONSUME_STATS: ['isOrder withLag?'],
   QUERY_CONSUME_TIME_SPAN: ['topic group'],
   QUERY_CORRECTION_OFFSET: ['topic compareGroup filterGroups?'],
-  INVOKE_BROKER_TO_RESET_OFFSET: ['topic group timestamp queueId? offset? dropRetries?'],
+  INVOKE_BROKER_TO_RESET_OFFSET: [
+    'topic group timestamp queueId? offset? dropRetries? dropDelayed?',
+  ],
   CLONE_GROUP_OFFSET: ['srcGroup destGroup topic'],
   UPDATE_COLD_DATA_FLOW_CTR_CONFIG: ['', {}, joined('=', { group: 'XG', threshold: 1_000 })],
   REMOVE_COLD_DATA_FLOW_CTR_CONFIG: ['', {}, 'XG'],

@@ -9,6 +9,8 @@ import { unitOf } from '../common/context/store-view.ts'
 import { originsOf } from '../common/messages/origin-topics.ts'
 import { readKeptMessage } from '../common/messages/read-message.ts'
 import type { Meters } from '../common/quotas/meters.ts'
+import { poppedTopicOf } from '../common/topics/pop-retry-topics.ts'
+import { pairsNamed } from '../common/topics/retry-users.ts'
 import { AccessGate, type RequestGate } from './access-gate.ts'
 import { AclFileGate } from './files/acl-file-gate.ts'
 import { Grants } from './grants.ts'
@@ -39,7 +41,8 @@ export function createAccess(dependencies: Dependencies): Access | undefined {
     users: new Users(access, tables),
     world: {
       clusterName: settings.brokerClusterName,
-      topicAt: (physicalOffset: number) => topicAt(dependencies, physicalOffset),
+      topicAt: (physicalOffset: number, group?: string) =>
+        topicAt(dependencies, physicalOffset, group),
       originsAt: (physicalOffset: number) => {
         const bytes = readKeptMessage(dependencies, physicalOffset)
         return bytes ? originsOf(new MessageView(bytes)) : []
@@ -61,13 +64,28 @@ export function createAccess(dependencies: Dependencies): Access | undefined {
  * consume queue proves that a message starts at the offset: a producer can forge one inside a body,
  * with a length that covers other users' messages.
  */
-function topicAt({ store }: Dependencies, physicalOffset: number): string | undefined {
+function topicAt(
+  { store }: Dependencies,
+  physicalOffset: number,
+  group?: string,
+): string | undefined {
   const bytes = readKeptMessage({ store }, physicalOffset)
   if (bytes === undefined) return undefined
   const { topic, queueId, queueOffset, properties } = new MessageView(bytes)
+  const read = group === undefined ? topic : poppedBy(group, topic, properties)
   // A pack lists where its messages start, and has none of a system topic.
-  if (physicalOffset < store.logFirstPosition) return topic
+  if (physicalOffset < store.logFirstPosition) return read
   const unit = unitOf(store.queues.find(topic, queueId), queueOffset)
   if (unit?.physicalOffset !== physicalOffset) return undefined
-  return (isSystemTopic(topic) && properties.get(PropertyName.REAL_TOPIC)) || topic
+  return (isSystemTopic(topic) && properties.get(PropertyName.REAL_TOPIC)) || read
+}
+
+/** The name of a POP retry topic could also be that of another consumer group's retries. */
+function poppedBy(group: string, topic: string, properties: MessageView['properties']): string {
+  const popped = poppedTopicOf(topic, group)
+  const owner = properties.get(PropertyName.ORIGIN_GROUP)
+  if (owner !== group && pairsNamed(topic).some((pair) => pair.group === owner)) return topic
+  // A resent dead letter has not been popped yet.
+  const isResent = properties.get(PropertyName.RETRY_TOPIC) === popped
+  return isResent || properties.has(PropertyName.FIRST_POP_TIME) ? popped : topic
 }

@@ -134,6 +134,23 @@ test('a retry of a denied topic is neither skipped, nor sent back to another con
   world.must('shop', Code.PULL_MESSAGE, headerOf('%RETRY%OwnGroup'))
 })
 
+test('a consumer sends back its own POP retries, and nothing else of their topic', (t) => {
+  const world = new Tenants(true)
+  t.after(() => world.close())
+  const topic = '%RETRY%OwnGroup_Own'
+  world.must('shop', Code.POP_MESSAGE, headerOf('Own'))
+  for (const ms of [61_000, 1_000]) world.broker.advance(ms)
+  const others = [{ RETRY_TOPIC: 'Own' }, { RETRY_TOPIC: 'Vault' }, {}]
+  const [retry] = messagesOf(world.broker, topic)
+  const all = [retry, ...others.map((properties) => world.send('bank', topic, properties))]
+  const codes = all.map(({ physicalOffset }) => {
+    const offset = `${physicalOffset}`
+    const back = { group: 'OwnGroup', offset, delayLevel: '-1' }
+    return world.ask('shop', Code.CONSUMER_SEND_MSG_BACK, back)?.code
+  })
+  assert.deepEqual(codes, [0, 0, 16, 16])
+})
+
 test('the origin of a message is found in its properties and in the name of its topic', () => {
   for (const [topic, properties, expected] of [
     [SystemTopic.SCHEDULE, { REAL_TOPIC: '%RETRY%a_b', RETRY_TOPIC: 'T' }, ['T']],

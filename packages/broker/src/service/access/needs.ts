@@ -42,8 +42,11 @@ import { poppedTopicOf } from '../common/topics/pop-retry-topics.ts'
 /** The broker state that rules need in addition to the request. */
 export interface RuleEnvironment {
   readonly clusterName: string
-  /** The topic for which the message at this offset was sent; undefined when there is none. */
-  topicAt(physicalOffset: number): string | undefined
+  /**
+   * The topic for which the message at this offset was sent; undefined when there is none. For a
+   * POP retry of `group`, that is the topic which it pops.
+   */
+  topicAt(physicalOffset: number, group?: string): string | undefined
   /** The topics from which the retry or dead letter at this offset has come. */
   originsAt(physicalOffset: number): string[]
 }
@@ -189,14 +192,22 @@ function messageAt(field: string, ...actions: Action[]): Rule {
 }
 
 /** Rejects here, because the handler would accept a message forged inside a body. */
-function needsAt(offset: number, actions: readonly Action[], world: RuleEnvironment): Need[] {
-  const topic = world.topicAt(offset)
+function needsAt(
+  offset: number,
+  actions: readonly Action[],
+  world: RuleEnvironment,
+  group?: string,
+): Need[] {
+  const topic = world.topicAt(offset, group)
   if (topic !== undefined) {
     const origins = holdsOthers(topic) ? world.originsAt(offset) : []
     return [topicNeed(topic, actions), ...origins.map((origin) => originNeed(origin, actions))]
   }
   throw new RequestError(ResponseCode.SYSTEM_ERROR, `can not find message by the offset, ${offset}`)
 }
+
+const sentBack: Rule = ({ ext }, world) =>
+  needsAt(extLong(ext, 'offset'), ['Sub'], world, ext.group)
 
 function messageWithId(...actions: Action[]): Rule {
   return ({ ext: { msgId = '' } }, world) =>
@@ -281,10 +292,7 @@ const OF_CLIENTS: readonly (readonly [number, Rule])[] = [
   [Code.SEND_REPLY_MESSAGE_V2, replyTo('b')],
   [Code.RECALL_MESSAGE, fields(byTopic, 'Pub')],
   [Code.END_TRANSACTION, endTransaction],
-  [
-    Code.CONSUMER_SEND_MSG_BACK,
-    both(fields({ group: 'group' }, 'Sub'), messageAt('offset', 'Sub')),
-  ],
+  [Code.CONSUMER_SEND_MSG_BACK, both(fields({ group: 'group' }, 'Sub'), sentBack)],
   [Code.PULL_MESSAGE, pull],
   [Code.LITE_PULL_MESSAGE, fields(consumer, 'Sub')],
   [Code.QUERY_MESSAGE, fields(byTopic, 'Sub', 'Get')],
