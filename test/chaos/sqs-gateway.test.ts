@@ -99,10 +99,15 @@ class Run {
         WaitTimeSeconds: random() < 0.1 ? 0 : 1,
         MessageSystemAttributeNames: ['All'],
       })
-      await Promise.all(Messages.map((message) => this.#handle(QueueUrl, message)))
+      const keyOf = (one) => (QueueUrl.endsWith('.fifo') ? one.Attributes.MessageGroupId : one)
+      const inOrder = async (messages) => {
+        for (const message of messages) if (!(await this.#handle(QueueUrl, message))) return
+      }
+      await Promise.all(Map.groupBy(Messages, keyOf).values().map(inOrder))
     }
   }
 
+  /** True if the message is deleted. */
   async #handle(QueueUrl, { Body, MessageId, ReceiptHandle, Attributes }) {
     const state = this.messages.get(Body)
     assert.ok(state, `${Body} was never sent`)
@@ -138,6 +143,7 @@ class Run {
     if (!state.isDeleted) this.deletedCount += 1
     state.isDeleted = true
     this.progress.emit('step')
+    return true
   }
 
   async step() {
@@ -229,7 +235,7 @@ test(`SQS queues lose nothing and keep their order through failovers (SEED=${SEE
   })
   const [jobs, ordered] = [
     await create('jobs', { RedrivePolicy }),
-    await create('ordered.fifo', { FifoQueue: 'true' }),
+    await create('ordered.fifo', { FifoQueue: 'true', DeduplicationScope: 'messageGroup' }),
   ]
 
   const producers = Promise.all([

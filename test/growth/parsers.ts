@@ -51,6 +51,7 @@ import {
 } from '../../packages/sqs/src/actions/messages.ts'
 import { readChange } from '../../packages/sqs/src/actions/queue-attributes.ts'
 import { readHandle as readSqsHandle } from '../../packages/sqs/src/actions/receipts.ts'
+import { readTags, tagAttributeOf } from '../../packages/sqs/src/actions/tags.ts'
 import { nameIn } from '../../packages/sqs/src/cluster/queues.ts'
 import { readJson } from '../../packages/sqs/src/wire/json.ts'
 import { readForm, resultXml } from '../../packages/sqs/src/wire/query.ts'
@@ -530,6 +531,13 @@ export const PARSERS: Readonly<Record<string, Parser>> = {
       nameIn(text)
       const handle = Buffer.from(`jobs x${text}`).toString('base64url')
       assertRejected(() => readSqsHandle(handle, { name: 'jobs' }))
+    }),
+  },
+  'SQS tags': {
+    samples: ['a= ü'],
+    prepare: ofText((text) => {
+      tagAttributeOf(text)
+      assertRejected(() => readTags(new Map([[`a${text}`, `${text},`]])))
     }),
   },
   'SQS attributes': {

@@ -6,7 +6,7 @@ import { after, before, describe, test } from 'node:test'
 import { within } from '../harness/eventually.ts'
 import { OwnProcess } from '../harness/line-process.ts'
 import { missingTools } from '../support/external-tools.ts'
-import { LARAVEL_SQS_DRIVER, php, python, spring, sqsConsumer } from './programs.ts'
+import { LARAVEL_SQS_DRIVER, node, php, python, spring } from './programs.ts'
 import { ADMIN, SecuredGateway } from './secured-gateway.ts'
 
 const PRODUCER = { accessKey: 'shop', secretKey: 'shop-secret' }
@@ -64,10 +64,19 @@ function clientsOf(gateway: SecuredGateway): void {
   test('sqs-consumer extends a long job, and repeats a failed one', async () => {
     const attempts = ['fails 1', 'fails 2', 'long 1', 'plain 1']
     const expected = attempts.map((attempt) => `${attempt} "größer\\n<&>" 0,255`)
-    assert.deepEqual((await gateway.run(sqsConsumer('node'))).sort(), expected)
+    assert.deepEqual((await gateway.run(node('consumer.ts', 'node'))).sort(), expected)
+  })
+
+  test('squiss-ts creates its queue', async () => {
+    assert.deepEqual(await gateway.run(node('squiss.ts', 'squiss')), ['job'])
   })
 
   const skip = missingTools('python3', 'curl')
+  test('Dramatiq creates its queue', { skip }, async () => {
+    const lines = await gateway.run(python('dramatiq_jobs.py', 'dramatiq'))
+    assert.deepEqual(lines.sort(), numbered('job', 3))
+  })
+
   test('Celery, whose producer may only send', { skip }, () => celery(gateway))
 
   test('Symfony Messenger', { skip: missingTools('php') }, async () => {

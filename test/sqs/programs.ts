@@ -30,13 +30,13 @@ export function php(file: string, ...args: string[]): Program {
   return { command: 'php', args: [resolve(HERE, 'php', file), ...args] }
 }
 
-export function sqsConsumer(queue: string): Program {
+export function node(file: string, queue: string): Program {
   const list = join(HERE, 'node', 'package.json')
   const modules = CACHE.once('sqs-node', [list], (made) => {
     copyFileSync(list, join(made, 'package.json'))
     CACHE.run('npm', ['install', '--silent', '--ignore-scripts'], made)
   })
-  return { command: process.execPath, args: [join(HERE, 'node', 'consumer.ts'), modules, queue] }
+  return { command: process.execPath, args: [join(HERE, 'node', file), modules, queue] }
 }
 
 /** `trustStore` has the password `changeit`. */

@@ -182,11 +182,10 @@ test('invalid requests get the errors of SQS', async () => {
     [() => sqs.receiveMessage({ QueueUrl, WaitTimeSeconds: 21 }), INVALID],
     [() => sqs.receiveMessage({ QueueUrl, AttributeNames: ['Color'] }), 'InvalidAttributeName'],
     [() => sqs.deleteMessage({ QueueUrl, ReceiptHandle: 'x' }), 'ReceiptHandleIsInvalid'],
-    [() => sqs.tagQueue({ QueueUrl, Tags: { a: 'b' } }), 'UnsupportedOperation'],
-    [() => sqs.createQueue({ QueueName: 'other', tags: { a: 'b' } }), 'UnsupportedOperation'],
+    [() => sqs.removePermission({ QueueUrl, Label: 'a' }), 'UnsupportedOperation'],
     [() => create({ KmsMasterKeyId: 'k' }), 'InvalidAttributeName', /not supported/],
     [() => create({ VisibilityTimeout: '43201' }), 'InvalidAttributeValue'],
-    [() => create({ MessageRetentionPeriod: '345600' }), 'InvalidAttributeValue', /259200/],
+    [() => create({ MessageRetentionPeriod: '1209601' }), 'InvalidAttributeValue', /1209600/],
     [() => create({ RedrivePolicy: policyOf('nowhere', 1) }), 'InvalidAttributeValue'],
     [() => create({ RedrivePolicy: policyOf('errors-2.fifo', 1) }), 'InvalidAttributeValue'],
     [() => create({ VisibilityTimeout: '31' }, 'errors'), 'QueueNameExists'],
@@ -348,7 +347,7 @@ test('queues are listed, changed, purged and deleted', async () => {
     [page.QueueUrls, rest.QueueUrls, rest.NextToken],
     [urls.slice(0, 2), urls.slice(2), undefined],
   )
-  assert.equal((await attributesOf(QueueUrl)).MessageRetentionPeriod, '259200')
+  assert.equal((await attributesOf(QueueUrl)).MessageRetentionPeriod, '345600')
   const Attributes = {
     VisibilityTimeout: '77',
     ReceiveMessageWaitTimeSeconds: '0',

@@ -8,6 +8,7 @@ import type { TLSSocket } from 'node:tls'
 import type { Guard } from '@ringledger/base'
 import { systemClock } from '@ringledger/base'
 import type { Caller, Services } from './actions/context.ts'
+import * as tasks from './actions/move-tasks.ts'
 import * as changes from './actions/queue-changes.ts'
 import * as queries from './actions/queue-queries.ts'
 import * as receipts from './actions/receipts.ts'
@@ -39,6 +40,7 @@ type Handler<Name extends Action> = (
 ) => Promise<object | undefined>
 
 const HANDLERS: { readonly [Name in Action]: Handler<Name> } = {
+  CancelMessageMoveTask: tasks.cancelMessageMoveTask,
   ChangeMessageVisibility: receipts.changeMessageVisibility,
   ChangeMessageVisibilityBatch: receipts.changeMessageVisibilityBatch,
   CreateQueue: changes.createQueue,
@@ -48,12 +50,17 @@ const HANDLERS: { readonly [Name in Action]: Handler<Name> } = {
   GetQueueAttributes: queries.getQueueAttributes,
   GetQueueUrl: queries.getQueueUrl,
   ListDeadLetterSourceQueues: queries.listDeadLetterSourceQueues,
+  ListMessageMoveTasks: tasks.listMessageMoveTasks,
   ListQueues: queries.listQueues,
+  ListQueueTags: queries.listQueueTags,
   PurgeQueue: changes.purgeQueue,
   ReceiveMessage: receiveMessage,
   SendMessage: sendMessage,
   SendMessageBatch: sendMessageBatch,
   SetQueueAttributes: changes.setQueueAttributes,
+  StartMessageMoveTask: tasks.startMessageMoveTask,
+  TagQueue: changes.tagQueue,
+  UntagQueue: changes.untagQueue,
 }
 
 const MAX_BODY_BYTES = 4 * 1_024 * 1_024

@@ -68,6 +68,7 @@ export class Gateway {
       notices: new Notices(cluster, guard),
       log,
       messageCounts: { sent: 0, received: 0, deleted: 0, redriven: 0, not_redriven: 0 },
+      moveTasks: new Set(),
       isStopping: false,
       lastChange: Promise.resolve(),
     }
@@ -112,7 +113,11 @@ export class Gateway {
     this.#context.isLeaving = true
     await delay(delayMs)
     this.#context.services.isStopping = true
-    await Promise.race([this.#port.close(false), delay(DRAIN_LIMIT_MS, undefined, { ref: false })])
+    const ended = Promise.all([
+      this.#port.close(false),
+      Promise.all(this.#context.services.moveTasks),
+    ])
+    await Promise.race([ended, delay(DRAIN_LIMIT_MS, undefined, { ref: false })])
     await this.close()
   }
 

@@ -147,12 +147,10 @@ for (const name of ['spread', 'spread-keys.fifo']) {
   test(`waiting receives of ${name} get one message each, from any broker group`, async () => {
     // A standard queue chooses a broker group at random, so fewer could all get to one.
     const COUNT = 30
-    await scene.mqadmin('updateTopic', {
-      topic: name.split('.')[0],
-      readQueueNums: 1,
-      writeQueueNums: 1,
-    })
-    const QueueUrl = await scene.queue(name)
+    const QueueUrl = await scene.queue(
+      name,
+      name.endsWith('.fifo') ? { DeduplicationScope: 'messageGroup' } : {},
+    )
     const receives = Array.from({ length: COUNT }, () => scene.receive(QueueUrl, 1))
     await waitingBecome(COUNT)
     for (let at = 0; at < COUNT; at++) {

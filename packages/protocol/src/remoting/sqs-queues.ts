@@ -13,10 +13,18 @@ export const SqsAttribute = {
   REDRIVE_QUEUE: 'sqs.redrive.queue',
   MAX_RECEIVES: 'sqs.redrive.max.receives',
   CONTENT_DEDUPLICATION: 'sqs.content.deduplication',
+  DEDUPLICATION_SCOPE: 'sqs.deduplication.scope',
+  THROUGHPUT_LIMIT: 'sqs.throughput.limit',
+  /** The state of the last task that moves the queue's messages, and the id of a cancelled one. */
+  MOVE_TASK: 'sqs.move.task',
+  MOVE_CANCEL: 'sqs.move.cancel',
   /** Since 1970, like the next. */
   CREATED: 'sqs.created.seconds',
   MODIFIED: 'sqs.modified.seconds',
 } as const
+
+/** Followed by the key of a tag. */
+export const SQS_TAG_PREFIX = 'sqs.tag.'
 
 /** The attributes that are whole numbers. */
 export const SQS_RANGES = {

@@ -16,6 +16,8 @@ export interface Services {
   readonly notices: Notices
   readonly log: EventLog
   readonly messageCounts: Record<MessageEvent, number>
+  /** The move tasks that this gateway runs. */
+  readonly moveTasks: Set<Promise<void>>
   isStopping: boolean
   /** Settles when the changes of queues that have begun are over. */
   lastChange: Promise<unknown>

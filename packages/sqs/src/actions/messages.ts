@@ -3,7 +3,7 @@
  * attributes exactly as they were sent, and can return whatever another producer has stored.
  */
 import { isUtf8 } from 'node:buffer'
-import { hash } from 'node:crypto'
+import { hash, randomUUID } from 'node:crypto'
 import { gunzipSync } from 'node:zlib'
 import { Encoding, type Proto } from '@ringledger/grpc'
 import { PropertyName } from '@ringledger/protocol'
@@ -16,6 +16,8 @@ export interface Extras {
   readonly traceHeader?: string | undefined
   /** In a standard queue. As RocketMQ's message group, it would tie the message to one broker group. */
   readonly messageGroup?: string | undefined
+  /** As it was sent, if the broker has got one that includes the message group. */
+  readonly deduplicationId?: string | undefined
   /** Of a dead letter: the queue that it came from, and how often it was received there. */
   readonly sourceQueue?: string | undefined
   readonly earlierReceives?: number | undefined
@@ -178,14 +180,9 @@ function readExtras(json: string, into: Map<string, AttributeValue>): Extras | u
   const isText = (value: unknown): boolean =>
     value === undefined || (typeof value === 'string' && isXmlText(value))
   try {
-    const {
-      traceHeader,
-      messageGroup,
-      sourceQueue,
-      earlierReceives,
-      attributes = [],
-    } = JSON.parse(json)
-    if (![traceHeader, messageGroup, sourceQueue].every(isText)) return undefined
+    const { earlierReceives, attributes = [], ...fields } = JSON.parse(json)
+    const { traceHeader, messageGroup, deduplicationId, sourceQueue } = fields
+    if (![traceHeader, messageGroup, deduplicationId, sourceQueue].every(isText)) return undefined
     if (earlierReceives !== undefined && !Number.isSafeInteger(earlierReceives)) return undefined
     const read = new Map<string, AttributeValue>()
     for (const [name, { DataType, StringValue, BinaryValue }] of attributes) {
@@ -196,7 +193,7 @@ function readExtras(json: string, into: Map<string, AttributeValue>): Extras | u
       read.set(name, value)
     }
     for (const [name, value] of read) into.set(name, value)
-    return { traceHeader, messageGroup, sourceQueue, earlierReceives }
+    return { traceHeader, messageGroup, deduplicationId, sourceQueue, earlierReceives }
   } catch {
     return undefined
   }
@@ -217,6 +214,10 @@ export function bodyOf(message: Proto<'Message'>, attributes: Map<string, Attrib
   if (text !== undefined && isXmlText(text)) return text
   attributes.set(ENCODING, { DataType: 'String', StringValue: encoding })
   return body.toString('base64')
+}
+
+export function newMessageId(): string {
+  return randomUUID().replaceAll('-', '').toUpperCase()
 }
 
 /** Frameworks parse a message id as a UUID. A unique key of 32 digits stays recognizable. */

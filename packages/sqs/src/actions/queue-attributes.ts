@@ -34,13 +34,13 @@ const OFF: ReadonlyMap<string, string> = new Map([
   ['RedriveAllowPolicy', ''],
   ['SqsManagedSseEnabled', 'false'],
 ])
-/** Of FIFO queues, which have no other mode. */
-const FIXED: Readonly<Record<string, string>> = {
-  DeduplicationScope: 'queue',
-  FifoThroughputLimit: 'perQueue',
+/** Of FIFO queues: the attribute, the default, which is not stored, and the other value. */
+const MODES: Readonly<Record<string, readonly [string, string, string]>> = {
+  DeduplicationScope: [SqsAttribute.DEDUPLICATION_SCOPE, 'queue', 'messageGroup'],
+  FifoThroughputLimit: [SqsAttribute.THROUGHPUT_LIMIT, 'perQueue', 'perMessageGroupId'],
 }
 const NAMES: ReadonlySet<string> = new Set([
-  ...[...Object.keys(NUMBERS), ...OFF.keys(), ...Object.keys(FIXED), ...COUNTS],
+  ...[...Object.keys(NUMBERS), ...OFF.keys(), ...Object.keys(MODES), ...COUNTS],
   ...['All', 'ContentBasedDeduplication', 'CreatedTimestamp', 'FifoQueue', 'LastModifiedTimestamp'],
   ...['MessageRetentionPeriod', 'QueueArn', 'RedrivePolicy'],
 ])
@@ -68,17 +68,33 @@ export function redriveTargetOf({ attributes, isFifo }: QueueSettings): string |
   return target !== undefined && isFifo ? target + FIFO_SUFFIX : target
 }
 
-/** The shortest of the logs, and with `isOfTopic` also of the topic. @throws SqsError */
-export function retentionSecondsOf(
+/** The topic's own period. */
+export function periodSecondsOf({ topic }: Part): number | undefined {
+  const periodMs = parseRetention(topic?.attributes?.[RETENTION_TIME] ?? '')
+  return periodMs && periodMs / 1_000
+}
+
+/** For how long all of these broker groups can keep a message. @throws SqsError */
+export function longestSecondsOf(parts: readonly Part[], cluster: Cluster): number {
+  return shortestOf(parts, cluster, () => RETENTION.most)
+}
+
+/** The topic's period, or without one that of the log. @throws SqsError */
+export function retentionSecondsOf(parts: readonly Part[], cluster: Cluster): number {
+  const hosts = parts.filter(({ topic }) => topic !== undefined)
+  return shortestOf(hosts.length > 0 ? hosts : parts, cluster, periodSecondsOf)
+}
+
+function shortestOf(
   parts: readonly Part[],
   cluster: Cluster,
-  isOfTopic = true,
+  wantedOf: (part: Part) => number | undefined,
 ): number {
-  const periods = parts.flatMap(({ group, topic }) => {
-    const ownMs = isOfTopic ? parseRetention(topic?.attributes?.[RETENTION_TIME] ?? '') : undefined
-    return [cluster.retentionSecondsOf(group), ownMs && ownMs / 1_000].filter(
-      (one) => one !== undefined,
-    )
+  const periods = parts.flatMap((part) => {
+    const [log, wanted] = [cluster.retentionOf(part.group), wantedOf(part)]
+    if (log === undefined) return []
+    if (wanted === undefined) return log.seconds
+    return log.keepsUnconsumed ? wanted : Math.min(wanted, log.seconds)
   })
   if (periods.length === 0) throw unavailable("the gateway has not read the brokers' settings yet")
   return minOf(periods)
@@ -90,6 +106,10 @@ export function attributesOf(queue: Queue, cluster: Cluster): Record<string, unk
   const target = redriveTargetOf(queue)
   const maxReceiveCount = Number(attributes[SqsAttribute.MAX_RECEIVES])
   const numbers = Object.keys(NUMBERS).map((name) => [name, numberOf(queue, name as NumberName)])
+  const modes = Object.entries(MODES).map(([name, [one, usual]]) => [
+    name,
+    attributes[one] ?? usual,
+  ])
   const ContentBasedDeduplication = attributes[SqsAttribute.CONTENT_DEDUPLICATION] ?? false
   return {
     QueueArn: arnOf(queue.name),
@@ -100,7 +120,11 @@ export function attributesOf(queue: Queue, cluster: Cluster): Record<string, unk
     RedrivePolicy:
       target && JSON.stringify({ deadLetterTargetArn: arnOf(target), maxReceiveCount }),
     SqsManagedSseEnabled: false,
-    ...(queue.isFifo && { FifoQueue: true, ContentBasedDeduplication, ...FIXED }),
+    ...(queue.isFifo && {
+      FifoQueue: true,
+      ContentBasedDeduplication,
+      ...Object.fromEntries(modes),
+    }),
   }
 }
 
@@ -132,8 +156,10 @@ export function readChange(given: ReadonlyMap<string, string>, isFifo: boolean):
     } else if (isFifo && name === 'ContentBasedDeduplication') {
       if (flag !== 'true' && flag !== 'false') throw badValue(name, 'true or false')
       attributes.set(SqsAttribute.CONTENT_DEDUPLICATION, flag)
-    } else if (isFifo && Object.hasOwn(FIXED, name)) {
-      if (value !== FIXED[name]) throw badValue(name, `${FIXED[name]}; no other is supported`)
+    } else if (isFifo && Object.hasOwn(MODES, name)) {
+      const [attribute, usual, other] = MODES[name] as readonly [string, string, string]
+      if (value !== usual && value !== other) throw badValue(name, `${usual} or ${other}`)
+      attributes.set(attribute, value === usual ? undefined : value)
     } else if (OFF.get(name) !== flag) {
       const reason = OFF.has(name)
         ? 'is not supported'
@@ -142,6 +168,30 @@ export function readChange(given: ReadonlyMap<string, string>, isFifo: boolean):
     }
   }
   return change
+}
+
+/** Whether, after the change, a deduplication id counts only within its message group. */
+export function deduplicatesByGroup(queue: QueueSettings, change?: Change): boolean {
+  return valueAfter(queue, change, SqsAttribute.DEDUPLICATION_SCOPE) !== undefined
+}
+
+function valueAfter(
+  queue: QueueSettings,
+  change: Change | undefined,
+  name: string,
+): string | undefined {
+  return change?.attributes.has(name) ? change.attributes.get(name) : queue.attributes[name]
+}
+
+/** @throws SqsError */
+export function checkModes(queue: Queue, change: Change): void {
+  if (deduplicatesByGroup(queue, change)) return
+  if (valueAfter(queue, change, SqsAttribute.THROUGHPUT_LIMIT) !== undefined) {
+    throw badValue('FifoThroughputLimit', 'perQueue, unless DeduplicationScope is messageGroup')
+  }
+  if (deduplicatesByGroup(queue) && queue.homes.length > 1) {
+    throw badValue('DeduplicationScope', 'messageGroup, because the queue spans broker groups')
+  }
 }
 
 /** Whether the change would leave the queue as it is. */

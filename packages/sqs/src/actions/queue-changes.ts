@@ -14,12 +14,14 @@ import type { Requests } from '../wire/requests.ts'
 import type { Caller, Services } from './context.ts'
 import * as attributes from './queue-attributes.ts'
 import { checkVisible, urlOf } from './queue-queries.ts'
+import { checkTagLimits, readTags, tagAttributeOf } from './tags.ts'
 
 const { RequestCode, TopicPerm } = protocol
 const NAME = /^(?=.{1,80}$)([\w-]+)(\.fifo)?$/
 const NEW_TOPIC = { readQueueNums: 1, writeQueueNums: 1, perm: TopicPerm.READ | TopicPerm.WRITE }
 /** The largest count that `retention.time` takes. */
 const MAX_RETENTION_COUNT = 999_999
+const DEFAULT_RETENTION_SECONDS = 4 * 86_400
 
 /** Each change reads before it writes, so they run in turn. */
 function inTurn(caller: Caller, services: Services, work: () => Promise<void>): Promise<undefined> {
@@ -66,13 +68,13 @@ async function ownsTopic(queue: Queue, { cluster }: Services): Promise<boolean> 
 }
 
 /** The parts that get a new topic. Only one broker group can deduplicate a whole FIFO queue. */
-function newPartsOf(queue: Queue): readonly Part[] {
+function newPartsOf(queue: Queue, change: attributes.Change): readonly Part[] {
   const { parts, topic, homes } = queue
   // A topic that an operator has made keeps its broker groups too.
   const isOurs = parts.every((part) => (part.topic?.writeQueueNums ?? 1) === 1)
   if (!isOurs || homes.length > 0 || topic !== queue.consumerGroup) return []
   const lacking = parts.filter((part) => part.topic === undefined)
-  if (!queue.isFifo) return lacking
+  if (!queue.isFifo || attributes.deduplicatesByGroup(queue, change)) return lacking
   // Gateways that create the queue at the same time choose the same one.
   return lacking.length < parts.length ? [] : [parts[crc32(topic) % parts.length] as Part]
 }
@@ -80,13 +82,17 @@ function newPartsOf(queue: Queue): readonly Part[] {
 /** Creates what is missing, and applies the change. @throws SqsError */
 async function write(queue: Queue, change: attributes.Change, caller: Caller, services: Services) {
   const { cluster } = services
+  attributes.checkModes(queue, change)
+  checkTagLimits(queue, change.attributes)
   await checkUnused(queue, services)
   await checkRedrive(queue, change, caller, services)
-  const retention = await retentionOf(queue, change, services)
-  const added = newPartsOf(queue)
+  const added = newPartsOf(queue, change)
   const hosts = queue.parts.filter((part) => part.topic !== undefined || added.includes(part))
+  const changed = await changedPeriodOf(queue, hosts, change, services)
   await changeEach(queue, caller, services, (part) => {
     const { topic } = part
+    const seconds = changed ?? (topic ? undefined : firstPeriodOf(hosts, services))
+    const retention = seconds === undefined ? '' : retentionText(seconds, part, services)
     const { topicName: _, ...kept } = topic ?? { ...NEW_TOPIC, topicName: '' }
     const ext = { ...kept, topic: queue.topic, attributes: retention }
     const isNeeded = topic === undefined ? added.includes(part) : retention !== ''
@@ -137,32 +143,56 @@ async function checkRedrive(
   await access.checkSending(user, target)
 }
 
-/** The change of the topic's attributes; empty if there is none. */
-async function retentionOf(queue: Queue, change: attributes.Change, services: Services) {
-  const seconds = change.retentionSeconds
-  if (seconds === undefined) return ''
+/** The period to store in the topic, if the change has one. @throws SqsError */
+async function changedPeriodOf(
+  queue: Queue,
+  hosts: readonly Part[],
+  { retentionSeconds: seconds }: attributes.Change,
+  services: Services,
+): Promise<number | undefined> {
+  if (seconds === undefined) return undefined
   const reject = (rule: string): SqsError => attributes.badValue('MessageRetentionPeriod', rule)
-  const current = attributes.retentionSecondsOf(queue.parts, services.cluster)
-  const most = attributes.retentionSecondsOf(queue.parts, services.cluster, false)
-  if (seconds > most) throw reject(`at most ${most}, which is the brokers' fileReservedTime`)
-  const isOwn = await ownsTopic(queue, services)
-  if (seconds === current && !isOwn) return ''
-  if (!isOwn) throw reject(`${current}, because the topic ${queue.topic} is not the queue's alone`)
-  if (seconds <= MAX_RETENTION_COUNT) return `+${attributes.RETENTION_TIME}=${seconds}s`
-  if (seconds % 60 === 0) return `+${attributes.RETENTION_TIME}=${seconds / 60}m`
-  throw reject(`whole minutes above ${MAX_RETENTION_COUNT}`)
+  const parts = hosts.length > 0 ? hosts : queue.parts
+  const most = attributes.longestSecondsOf(parts, services.cluster)
+  if (seconds > most) {
+    throw reject(
+      `at most ${most}, the brokers' fileReservedTime. A longer one needs version 0.8.0 with deleteUnconsumedEnable=false and cleanFileForciblyEnable=false`,
+    )
+  }
+  if (seconds > MAX_RETENTION_COUNT && seconds % 60 !== 0) {
+    throw reject(`whole minutes above ${MAX_RETENTION_COUNT}`)
+  }
+  if (await ownsTopic(queue, services)) return seconds
+  const current = attributes.retentionSecondsOf(parts, services.cluster)
+  if (seconds === current) return undefined
+  throw reject(`${current}, because the topic ${queue.topic} is not the queue's alone`)
+}
+
+/** For a new part: the topic's period on other broker groups, or Amazon's default if it can be kept. */
+function firstPeriodOf(hosts: readonly Part[], { cluster }: Services): number | undefined {
+  const existing = hosts.find(({ topic }) => topic !== undefined)
+  if (existing !== undefined) return attributes.periodSecondsOf(existing)
+  if (hosts.length === 0) return undefined
+  const isKept = attributes.longestSecondsOf(hosts, cluster) >= DEFAULT_RETENTION_SECONDS
+  return isKept ? DEFAULT_RETENTION_SECONDS : undefined
+}
+
+function retentionText(seconds: number, { group }: Part, { cluster }: Services): string {
+  const period = seconds <= MAX_RETENTION_COUNT ? `${seconds}s` : `${seconds / 60}m`
+  const scope = cluster.retentionOf(group)?.keepsUnconsumed ? ',+retention.scope=unconsumed' : ''
+  return `+${attributes.RETENTION_TIME}=${period}${scope}`
 }
 
 export async function createQueue(
-  { QueueName: name, Attributes = new Map(), tags }: Requests['CreateQueue'],
+  { QueueName: name, Attributes = new Map(), tags = new Map() }: Requests['CreateQueue'],
   caller: Caller,
   services: Services,
 ): Promise<object> {
   const [, topic, suffix] = NAME.exec(name) ?? []
   if (topic === undefined) throw invalid('QueueName must have 1 to 80 letters, digits, - or _')
-  if (tags?.size) throw new SqsError('UnsupportedOperation', 'tags are not supported')
   const isFifo = suffix !== undefined
   const change = attributes.readChange(Attributes, isFifo)
+  for (const tag of readTags(tags)) change.attributes.set(...tag)
   if (isFifo && !Attributes.has('FifoQueue')) throw invalid(`${name} needs FifoQueue=true`)
   const { cluster, queues } = services
   const checkSame = async (queue: Queue): Promise<void> => {
@@ -200,15 +230,44 @@ async function checkUnused({ consumerGroup: name, parts }: Queue, { cluster }: S
   }
 }
 
+/** `changeOf` gets the queue as the brokers have it now. @throws SqsError */
+export function changeQueue(
+  address: string,
+  caller: Caller,
+  services: Services,
+  changeOf: (queue: Queue) => attributes.Change,
+): Promise<undefined> {
+  return inTurn(caller, services, async () => {
+    const queue = await checkVisible(await services.queues.findFresh(address), caller, services)
+    await write(queue, changeOf(queue), caller, services)
+  })
+}
+
 export function setQueueAttributes(
   { QueueUrl, Attributes }: Requests['SetQueueAttributes'],
   caller: Caller,
   services: Services,
 ): Promise<undefined> {
-  return inTurn(caller, services, async () => {
-    const queue = await checkVisible(await services.queues.findFresh(QueueUrl), caller, services)
-    await write(queue, attributes.readChange(Attributes, queue.isFifo), caller, services)
-  })
+  return changeQueue(QueueUrl, caller, services, ({ isFifo }) =>
+    attributes.readChange(Attributes, isFifo),
+  )
+}
+
+export function tagQueue(
+  { QueueUrl, Tags }: Requests['TagQueue'],
+  caller: Caller,
+  services: Services,
+): Promise<undefined> {
+  return changeQueue(QueueUrl, caller, services, () => ({ attributes: new Map(readTags(Tags)) }))
+}
+
+export function untagQueue(
+  { QueueUrl, TagKeys }: Requests['UntagQueue'],
+  caller: Caller,
+  services: Services,
+): Promise<undefined> {
+  const names = TagKeys.map((key) => [tagAttributeOf(key), undefined] as const)
+  return changeQueue(QueueUrl, caller, services, () => ({ attributes: new Map(names) }))
 }
 
 export function purgeQueue(

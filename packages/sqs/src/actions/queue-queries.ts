@@ -18,6 +18,7 @@ import {
   isQueueAttribute,
   redriveTargetOf,
 } from './queue-attributes.ts'
+import { tagsOf } from './tags.ts'
 
 const CHECKS_AT_ONCE = 32
 const TOKEN_PREFIX = 'after '
@@ -66,16 +67,8 @@ export async function getQueueAttributes(
     AttributeNames.includes('All') || AttributeNames.includes(name)
   const all = attributesOf(queue, cluster)
   if (COUNTS.some(isWanted)) {
-    // Leaving out a broker group at its first failure would make a queue look empty in a failover.
-    const groups = queue.homes.filter(({ isLost }) => !isLost)
-    const each = await Promise.all(
-      (groups.length > 0 ? groups : queue.homes).map((one) =>
-        cluster.hold(() => countsAt(one, queue, cluster)),
-      ),
-    )
-    for (const [at, name] of COUNTS.entries()) {
-      all[name] = each.reduce((sum, counts) => sum + (counts[at] as number), 0)
-    }
+    const counts = await countsOf(queue, cluster)
+    for (const [at, name] of COUNTS.entries()) all[name] = counts[at]
   }
   const wanted = Object.entries(all).filter(
     ([name, value]) => value !== undefined && isWanted(name),
@@ -84,7 +77,27 @@ export async function getQueueAttributes(
   return { Attributes: Object.fromEntries(wanted.map(([name, value]) => [name, String(value)])) }
 }
 
-/** In the order of `COUNTS`. */
+export async function listQueueTags(
+  { QueueUrl }: Requests['ListQueueTags'],
+  caller: Caller,
+  services: Services,
+): Promise<object> {
+  const tags = tagsOf(await checkVisible(await services.queues.find(QueueUrl), caller, services))
+  return { Tags: tags.length > 0 ? Object.fromEntries(tags) : undefined }
+}
+
+/** In the order of `COUNTS`. @throws SqsError */
+export async function countsOf(queue: Queue, cluster: Cluster): Promise<number[]> {
+  // Leaving out a broker group at its first failure would make a queue look empty in a failover.
+  const groups = queue.homes.filter(({ isLost }) => !isLost)
+  const each = await Promise.all(
+    (groups.length > 0 ? groups : queue.homes).map((one) =>
+      cluster.hold(() => countsAt(one, queue, cluster)),
+    ),
+  )
+  return COUNTS.map((_, at) => each.reduce((sum, counts) => sum + (counts[at] as number), 0))
+}
+
 async function countsAt(group: BrokerGroup, queue: Queue, cluster: Cluster): Promise<number[]> {
   const ext = { consumerGroup: queue.consumerGroup, topic: queue.topic, withLag: true }
   const stats = await cluster.readJson(group, RequestCode.GET_CONSUME_STATS, ext)

@@ -12,21 +12,13 @@ import type { Queue } from '../cluster/queues.ts'
 import { isError, quoted, SqsError, unavailable } from '../wire/errors.ts'
 import { asXmlText } from '../wire/query.ts'
 import type { Requests } from '../wire/requests.ts'
-import { asOutcome, attempted, isJob, onlyResult, outcomesOf } from './batches.ts'
+import { asOutcome } from './batches.ts'
 import type { Caller, Services } from './context.ts'
-import {
-  bodyOf,
-  contentOf,
-  digestOf,
-  MAX_ATTRIBUTES_BYTES,
-  md5,
-  propertiesOf,
-  sequenceNumberOf,
-  uuidOf,
-} from './messages.ts'
+import { bodyOf, contentOf, digestOf, md5, sequenceNumberOf, uuidOf } from './messages.ts'
+import { moveMessage } from './moves.ts'
 import { ACCOUNT, arnOf, isQueueAttribute, numberOf, redriveTargetOf } from './queue-attributes.ts'
-import { changeVisibility, handleOf, removeMoved } from './receipts.ts'
-import { checkedToken, type Send, store } from './sends.ts'
+import { changeVisibility, handleOf } from './receipts.ts'
+import { checkedToken } from './sends.ts'
 
 type Request = Requests['ReceiveMessage']
 type Stored = Proto<'Message'>
@@ -38,8 +30,6 @@ type Stored = Proto<'Message'>
 const PART_MS = 5_000
 /** A broker that hands over its clients ends every wait at once. */
 const LEAST_PART_MS = 20
-/** The brokers take so much more than a send may have, beside the ids and names of a message. */
-const SPARE_PROPERTY_BYTES = 352
 const EVERYTHING = { type: FilterType.TAG, expression: '*' }
 const SYSTEM_NAMES: ReadonlySet<string> = new Set([
   ...['ApproximateFirstReceiveTimestamp', 'ApproximateReceiveCount', 'AWSTraceHeader', 'SenderId'],
@@ -83,7 +73,7 @@ export async function receiveMessage(
   return { Messages }
 }
 
-class Receive {
+export class Receive {
   queue: Queue
   readonly #request: Request
   readonly #caller: Caller
@@ -193,8 +183,9 @@ class Receive {
     )
     const isAlive = (one: Stored): boolean => one.systemProperties.deliveryAttempt <= most
     if (found.every(isAlive)) return found
-    const areMoved = await Promise.all(found.map((one) => !isAlive(one) && this.#redrive(one)))
-    const left = found.filter((_, at) => !areMoved[at])
+    const left: Stored[] = []
+    // In turn, so that a message group keeps its order.
+    for (const one of found) if (isAlive(one) || !(await this.#redrive(one))) left.push(one)
     if (left.length > 0) return left
     this.#hasRedriven = true
     this.#attemptId &&= randomUUID()
@@ -207,50 +198,15 @@ class Receive {
     const name = redriveTargetOf(queue) as string
     try {
       const target = await services.queues.find(name)
-      const sends = [deadLetterOf(message, queue, target)]
-      await store(sends, target, user, services)
-      onlyResult(outcomesOf(sends))
+      await moveMessage(message, { source: queue, target, isDead: true }, user, services)
     } catch (error) {
       const line = `moving a message of ${queue.name} to ${name} failed, so it is delivered again: ${asOutcome(error).message}`
       services.log(line, 'sqs.redrive_failed', { queue: queue.name, user: user?.accessKey })
       services.messageCounts.not_redriven += 1
       return false
     }
-    await removeMoved(message.systemProperties.receiptHandle, queue, user, services)
     services.messageCounts.redriven += 1
     return true
-  }
-}
-
-/** @throws SqsError */
-function deadLetterOf(message: Stored, source: Queue, target: Queue): Send {
-  const { messageId, messageGroup, bornTimestamp, bodyEncoding, deliveryAttempt } =
-    message.systemProperties
-  const { attributes, earlierReceives = 0, ...extras } = contentOf(message)
-  const own = { traceHeader: extras.traceHeader, messageGroup: extras.messageGroup }
-  const origin = {
-    sourceQueue: source.name,
-    earlierReceives: earlierReceives + deliveryAttempt - 1,
-  }
-  const names = messageId + (messageGroup || JSON.stringify(own.messageGroup ?? '')) + target.topic
-  const mostBytes = MAX_ATTRIBUTES_BYTES + SPARE_PROPERTY_BYTES - Buffer.byteLength(names)
-  const withOrigin = attempted(() => propertiesOf(attributes, { ...own, ...origin }, mostBytes))
-  // A message whose attributes leave no space for its origin must move all the same.
-  const { userProperties, ...labels } = isJob(withOrigin)
-    ? withOrigin
-    : propertiesOf(attributes, own)
-  // Another producer may use one id for several messages, so their place identifies them.
-  const place = message.systemProperties.receiptHandle.split(' ').slice(5).join(' ')
-  const deduplicationId = target.isFifo ? md5(`${source.name} ${messageId} ${place}`) : undefined
-  const kept = { messageId, messageGroup, bornTimestamp, bodyEncoding, deduplicationId }
-  const systemProperties = { ...labels, ...kept }
-  return {
-    message: {
-      topic: { name: target.topic },
-      userProperties,
-      systemProperties,
-      body: message.body,
-    },
   }
 }
 
@@ -265,6 +221,7 @@ function messageOf(
     attributes,
     traceHeader,
     messageGroup,
+    deduplicationId,
     sourceQueue,
     earlierReceives = 0,
   } = contentOf(message)
@@ -275,7 +232,7 @@ function messageOf(
     ApproximateReceiveCount: earlierReceives + system.deliveryAttempt,
     ApproximateFirstReceiveTimestamp: system.firstDeliveryTimestamp ?? Date.now(),
     MessageGroupId: asXmlText(system.messageGroup) || messageGroup,
-    MessageDeduplicationId: system.deduplicationId || undefined,
+    MessageDeduplicationId: deduplicationId ?? (system.deduplicationId || undefined),
     SequenceNumber: queue.isFifo ? sequenceNumberOf(system.queueOffset) : undefined,
     AWSTraceHeader: traceHeader,
     DeadLetterQueueSourceArn: sourceQueue && arnOf(sourceQueue),

@@ -2,7 +2,7 @@
  * SendMessage and its batch. Invariants: a success means that a broker has committed the message;
  * in a FIFO queue, no entry is sent before the earlier ones of its message group are stored.
  */
-import { hash, randomUUID } from 'node:crypto'
+import { hash } from 'node:crypto'
 import type { ProtoDraft } from '@ringledger/grpc'
 import { GrpcCode } from '@ringledger/grpc'
 import { SQS_RANGES, SqsAttribute } from '@ringledger/protocol'
@@ -27,12 +27,13 @@ import {
   checkAttributes,
   digestOf,
   md5,
+  newMessageId,
   propertiesOf,
   sequenceNumberOf,
   sizeOf,
   uuidOf,
 } from './messages.ts'
-import { numberOf } from './queue-attributes.ts'
+import { deduplicatesByGroup, numberOf } from './queue-attributes.ts'
 
 export interface Send extends Job {
   readonly message: ProtoDraft<'Message'>
@@ -148,15 +149,21 @@ function sendOf(entry: SentEntry, queue: Queue, caller: Caller): Send {
   const body = Buffer.from(MessageBody)
   const traceHeader = traceHeaderOf(entry) ?? caller.traceHeader
   const group = checkedToken('MessageGroupId', entry.MessageGroupId)
-  const extras = { traceHeader, messageGroup: queue.isFifo ? undefined : group }
+  const id = deduplicationIdOf(entry, body, queue)
+  const isScoped = id !== undefined && deduplicatesByGroup(queue)
+  const extras = {
+    traceHeader,
+    messageGroup: queue.isFifo ? undefined : group,
+    deduplicationId: isScoped ? id : undefined,
+  }
   const { userProperties, tag, keys } = propertiesOf(MessageAttributes, extras)
   const [nowMs, delayMs] = [Date.now(), 1_000 * delaySecondsOf(entry, queue)]
   const systemProperties = {
     tag,
     keys,
-    messageId: randomUUID().replaceAll('-', '').toUpperCase(),
+    messageId: newMessageId(),
     messageGroup: queue.isFifo ? group : undefined,
-    deduplicationId: deduplicationIdOf(entry, body, queue),
+    deduplicationId: isScoped ? hash('sha256', `${group} ${id}`) : id,
     bornTimestamp: nowMs,
     deliveryTimestamp: delayMs > 0 ? nowMs + delayMs : undefined,
   }

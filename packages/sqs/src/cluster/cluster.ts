@@ -39,9 +39,15 @@ export interface ClusterOptions {
   readonly clusterTls?: TlsClientSettings | undefined
 }
 
+export interface LogRetention {
+  readonly seconds: number
+  /** A message stays beyond that period until it is consumed. Never in 0.7.0. */
+  readonly keepsUnconsumed: boolean
+}
+
 interface Settings {
   readonly needsSignature: boolean
-  readonly retentionSeconds: number
+  readonly retention: LogRetention
 }
 
 /** SDKs give up after three attempts within a second, which is less than a failover may take. */
@@ -102,8 +108,8 @@ export class Cluster {
   }
 
   /** Of the broker group's log. Undefined until it has responded. */
-  retentionSecondsOf(group: BrokerGroup): number | undefined {
-    return this.#settings.get(group)?.retentionSeconds
+  retentionOf(group: BrokerGroup): LogRetention | undefined {
+    return this.#settings.get(group)?.retention
   }
 
   get states(): [brokerName: string, isUp: boolean][] {
@@ -265,8 +271,11 @@ export class Cluster {
         const secretKey = credentials && (await this.secretOf(group, credentials.accessKey))
         if (secretKey === undefined || secretKey !== credentials?.secretKey) throw reject(KEYS)
       }
-      const retentionSeconds = 3_600 * Number(/^fileReservedTime=(\d+)$/m.exec(text)?.[1])
-      this.#settings.set(group, { needsSignature, retentionSeconds })
+      const seconds = 3_600 * Number(/^fileReservedTime=(\d+)$/m.exec(text)?.[1])
+      const keepsUnconsumed =
+        /^deleteUnconsumedEnable=false$/m.test(text) &&
+        /^cleanFileForciblyEnable=false$/m.test(text)
+      this.#settings.set(group, { needsSignature, retention: { seconds, keepsUnconsumed } })
       this.#needsSignature = this.groups.some((one) => this.#settings.get(one)?.needsSignature)
       this.#known.resolve()
     } catch (error) {

@@ -26,6 +26,7 @@ const ERRORS = {
   RequestEntityTooLarge: [413],
   RequestExpired: [400],
   RequestThrottled: [403],
+  ResourceNotFoundException: [404],
   SerializationException: [400],
   ServiceUnavailable: [503],
   SignatureDoesNotMatch: [403],

@@ -18,7 +18,7 @@ const MAPS: ReadonlyMap<string, string> = new Map([
   ['MessageSystemAttribute', 'MessageSystemAttributes'],
   ['Tag', 'tags'],
 ])
-const LIST = /^(Message|MessageSystem)?AttributeName$|^(String|Binary)ListValue$/
+const LIST = /^(Message|MessageSystem)?AttributeName$|^(String|Binary)ListValue$|^TagKey$/
 const ENTRY = /^(SendMessage|DeleteMessage|ChangeMessageVisibility)BatchRequestEntry$/
 
 function malformed(problem: string): SqsError {
@@ -65,7 +65,10 @@ export function readForm(queryString: string, body: Buffer): Record<string, unkn
     if (typeof node === 'string' || node.has(last)) throw malformed(`${quoted(name)} is repeated`)
     node.set(last, value)
   }
-  return fieldsOf(root) as Record<string, unknown>
+  const fields = fieldsOf(root) as Record<string, unknown>
+  if (fields.Action !== 'TagQueue') return fields
+  const { tags: Tags = null, ...others } = fields
+  return { ...others, Tags }
 }
 
 function fieldsOf(node: Node): unknown {
@@ -135,6 +138,14 @@ const ELEMENTS: Readonly<Record<string, string>> = {
   Messages: 'Message',
   QueueUrls: 'QueueUrl',
   queueUrls: 'QueueUrl',
+  Results: 'ListMessageMoveTasksResultEntry',
+  Tags: 'Tag',
+}
+/** The maps, and the element for their keys. */
+const KEYS: Readonly<Record<string, string>> = {
+  Attributes: 'Name',
+  MessageAttributes: 'Name',
+  Tags: 'Key',
 }
 
 /** Element names come only from the gateway's own fields. Keys of maps are written as text. */
@@ -146,8 +157,10 @@ function contentOf(value: unknown, action: string): string {
   for (const [field, inner] of Object.entries(value)) {
     if (inner === undefined) continue
     const name = field === 'Successful' ? `${action}ResultEntry` : (ELEMENTS[field] ?? field)
-    const isMap = field === 'Attributes' || field === 'MessageAttributes'
-    const elements = isMap ? Object.entries(inner).map(([Name, Value]) => ({ Name, Value })) : inner
+    const key = KEYS[field]
+    const elements = key
+      ? Object.entries(inner).map(([text, Value]) => ({ [key]: text, Value }))
+      : inner
     for (const one of [elements].flat()) xml += `<${name}>${contentOf(one, action)}</${name}>`
   }
   return xml

@@ -47,6 +47,7 @@ type Names = readonly string[]
 type QueueAttributes = ReadonlyMap<string, string>
 
 export interface Requests {
+  CancelMessageMoveTask: { TaskHandle: string }
   ChangeMessageVisibility: OfQueue & VisibilityEntry
   ChangeMessageVisibilityBatch: Batch<VisibilityEntry>
   CreateQueue: { QueueName: string; Attributes?: QueueAttributes; tags?: QueueAttributes }
@@ -56,7 +57,9 @@ export interface Requests {
   GetQueueAttributes: OfQueue & { AttributeNames?: Names }
   GetQueueUrl: { QueueName: string }
   ListDeadLetterSourceQueues: OfQueue & Page
+  ListMessageMoveTasks: { SourceArn: string }
   ListQueues: Page & { QueueNamePrefix?: string }
+  ListQueueTags: OfQueue
   PurgeQueue: OfQueue
   ReceiveMessage: OfQueue & {
     AttributeNames?: Names
@@ -70,6 +73,13 @@ export interface Requests {
   SendMessage: OfQueue & SentEntry
   SendMessageBatch: Batch<SentEntry>
   SetQueueAttributes: OfQueue & { Attributes: QueueAttributes }
+  StartMessageMoveTask: {
+    SourceArn: string
+    DestinationArn?: string
+    MaxNumberOfMessagesPerSecond?: number
+  }
+  TagQueue: OfQueue & { Tags: QueueAttributes }
+  UntagQueue: OfQueue & { TagKeys: Names }
 }
 export type Action = keyof Requests
 
@@ -200,6 +210,7 @@ const SENT = {
 }
 
 const READERS: Readonly<Record<Action, Reader>> = {
+  CancelMessageMoveTask: structure({ TaskHandle: text }),
   ChangeMessageVisibility: structure({ ...QUEUE, ...HANDLE, VisibilityTimeout: integer }),
   ChangeMessageVisibilityBatch: batch(HANDLE, { VisibilityTimeout: integer }),
   CreateQueue: structure({ QueueName: text }, { Attributes: map(text), tags: map(text) }),
@@ -209,7 +220,12 @@ const READERS: Readonly<Record<Action, Reader>> = {
   GetQueueAttributes: structure(QUEUE, { AttributeNames: names }),
   GetQueueUrl: structure({ QueueName: text }, { QueueOwnerAWSAccountId: text }),
   ListDeadLetterSourceQueues: structure(QUEUE, PAGE),
+  ListMessageMoveTasks: structure(
+    { SourceArn: text },
+    { MaxResults: ranged({ least: 1, most: 10 }) },
+  ),
   ListQueues: structure({}, { ...PAGE, QueueNamePrefix: text }),
+  ListQueueTags: structure(QUEUE),
   PurgeQueue: structure(QUEUE),
   ReceiveMessage: structure(QUEUE, {
     AttributeNames: names,
@@ -223,6 +239,12 @@ const READERS: Readonly<Record<Action, Reader>> = {
   SendMessage: structure({ ...QUEUE, MessageBody: text }, SENT),
   SendMessageBatch: batch({ MessageBody: text }, SENT),
   SetQueueAttributes: structure({ ...QUEUE, Attributes: map(text) }),
+  StartMessageMoveTask: structure(
+    { SourceArn: text },
+    { DestinationArn: text, MaxNumberOfMessagesPerSecond: ranged({ least: 1, most: 500 }) },
+  ),
+  TagQueue: structure({ ...QUEUE, Tags: map(text) }),
+  UntagQueue: structure({ ...QUEUE, TagKeys: names }),
 }
 
 /** @throws SqsError */
@@ -235,7 +257,14 @@ export function readAction(name: unknown): Action {
   throw new SqsError('UnsupportedOperation', `${quoted(name)} is not supported; use ${supported}`)
 }
 
-const WITHOUT_QUEUE: ReadonlySet<Action> = new Set(['CreateQueue', 'GetQueueUrl', 'ListQueues'])
+const WITHOUT_QUEUE: ReadonlySet<Action> = new Set([
+  'CancelMessageMoveTask',
+  'CreateQueue',
+  'GetQueueUrl',
+  'ListMessageMoveTasks',
+  'ListQueues',
+  'StartMessageMoveTask',
+])
 
 /** `path`: of the request's URL, which may stand for `QueueUrl`. @throws SqsError */
 export function readRequest<Name extends Action>(

@@ -100,6 +100,19 @@ test('any form is read or rejected, and changes no prototype', async () => {
   )
 })
 
+test('tags have their own forms in the Query protocol', () => {
+  const read = (action, form) =>
+    readRequest(action, readForm(`Action=${action}`, Buffer.from(form)), '/0/q')
+  const [tag, tags] = ['Tag.1.Key=a&Tag.1.Value=b', new Map([['a', 'b']])]
+  assert.deepEqual(read('TagQueue', tag).Tags, tags)
+  assert.deepEqual(read('CreateQueue', `QueueName=q&${tag}`).tags, tags)
+  assert.deepEqual(read('UntagQueue', 'TagKey.1=a').TagKeys, ['a'])
+  assert.match(
+    resultXml('ListQueueTags', { Tags: { a: 'b' } }, 'id'),
+    /<Tag><Key>a<\/Key><Value>b</,
+  )
+})
+
 test('any text stays text in XML', async () => {
   const ENTITIES = { '&lt;': '<', '&gt;': '>', '&amp;': '&', '&#xD;': '\r' }
   const documentsOf = (text) =>

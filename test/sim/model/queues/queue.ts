@@ -66,13 +66,21 @@ export class Queue {
   /** A receive that begins now must find these. */
   receivable(broker: string, nowMs: number): Message[] {
     return this.open(broker).filter(
-      (one) => isSure(one) && isVisible(one, nowMs) && this.#before(one).length === 0,
+      (one) =>
+        isSure(one) &&
+        this.#before(one).length === 0 &&
+        this.#groupOf(one).every((other) => isVisible(other, nowMs) && !other.isUnsure),
     )
+  }
+
+  /** The open messages that share its order. */
+  #groupOf(message: Message): Message[] {
+    return this.isFifo ? this.open().filter(({ key }) => key === message.key) : [message]
   }
 
   /** The open messages of its message group that precede it. */
   #before(message: Message): Message[] {
-    const open = this.isFifo ? this.open().filter(({ key }) => key === message.key) : []
+    const open = this.#groupOf(message)
     return open.slice(0, open.indexOf(message))
   }
 
@@ -95,7 +103,13 @@ export class Queue {
     this.messages.push(message)
   }
 
-  onReceived(delivery: Delivery, span: Span, timeoutMs: number): void {
+  /** `preceding`: the names of the messages before it in the response. */
+  onReceived(
+    delivery: Delivery,
+    preceding: readonly string[],
+    span: Span,
+    timeoutMs: number,
+  ): void {
     const { name, attempt, firstReceivedMs } = delivery
     const message = this.messages.find((one) => one.name === name)
     ensure(message?.id === delivery.id, `${this.name} delivers ${name}, which it must not have`)
@@ -103,7 +117,12 @@ export class Queue {
     ensure(!message.isDeleted || mayRepeat, `${name} is received after its deletion`)
     const isEarly = span.toMs < message.hiddenUntil[0] - SLACK_MS
     ensure(!isEarly || mayRepeat, `${name} is received while it is invisible`)
-    for (const earlier of this.#before(message)) {
+    const isOutside = (one: Message): boolean => !preceding.includes(one.name)
+    for (const other of this.isFifo ? this.#groupOf(message).filter(isOutside) : []) {
+      const isInFlight = isSure(other) && span.toMs < other.hiddenUntil[0] - SLACK_MS
+      ensure(!isInFlight, `${name} is received while ${other.name} is in flight`)
+    }
+    for (const earlier of this.#before(message).filter(isOutside)) {
       ensure(earlier.mayBeExpired, `${name} overtakes ${earlier.name}`)
       earlier.isDeleted = earlier.hasVanished = true
     }

@@ -165,7 +165,9 @@ export class QueuesSequence {
       const deliveries = await this.#worker.receive(broker, queue, wanted)
       const span = this.#spanFrom(fromMs)
       ensure(!this.#paused.has(broker) || !deliveries?.length, 'a paused broker group delivers')
-      for (const one of deliveries ?? []) queue.onReceived(one, span, timeoutMs)
+      const names = deliveries?.map(({ name }) => name) ?? []
+      for (const [at, one] of deliveries?.entries() ?? [])
+        queue.onReceived(one, names.slice(0, at), span, timeoutMs)
       hasEmpty ||= deliveries?.length === 0
       if (deliveries !== undefined || this.#paused.has(broker)) return deliveries?.length ?? 0
       ensure(step.option('amid') !== '', `a receive from ${queue.name} fails`)

@@ -297,6 +297,27 @@ test('a short poll of a FIFO queue waits for the records of a purge', (t) => {
   assert.equal(attempts(messagesIn(waiting())), 'a1:1')
 })
 
+for (const [event, happen] of Object.entries({ 'no failover': () => {}, 'a failover': failOver })) {
+  test(`${event}: a message group comes together, and waits while any of it is in flight`, (t) => {
+    const broker = queue(t, 'a0 b0 a1 a2 a3 a4', 'FIFO')
+    const [a0, a1, a2, a3] = receive(broker, 4)
+    assert.equal(attempts([a0, a1, a2, a3]), 'a0:1 a1:1 a2:1 a3:1')
+    assert.equal(remove(broker, receive(broker)[0]), OK)
+    assert.deepEqual([extend(broker, a0, 0), remove(broker, a1)], [OK, OK])
+    happen(broker)
+    assert.deepEqual(receive(broker, 1), [])
+    assertLag(broker, 2, 2)
+    assert.deepEqual([extend(broker, a2, 0), remove(broker, a3)], [OK, OK])
+    const [again] = receive(broker, 1)
+    assert.equal(attempts([again]), 'a0:2')
+    happen(broker)
+    const waiting = poll(broker, 10, 5_000)
+    assert.equal(waiting(), undefined)
+    assert.equal(remove(broker, again), OK)
+    assert.equal(attempts(messagesIn(waiting())), 'a2:2 a4:1')
+  })
+}
+
 test('a short poll of a FIFO queue looks past the backlog of a blocked message group', (t) => {
   const broker = queue(t, 'a0', 'FIFO')
   receive(broker)
@@ -306,7 +327,7 @@ test('a short poll of a FIFO queue looks past the backlog of a blocked message g
 })
 
 test('a repeated receive of a FIFO queue has the same handles, also after a failover', (t) => {
-  const broker = queue(t, 'a0 b0', 'FIFO')
+  const broker = queue(t, 'a0 a1', 'FIFO')
   const again = () => messagesIn(poll(broker, 10, 0, { attemptId: 'one' })())
   const handlesOf = (all) => all.map(({ receiptHandle }) => receiptHandle)
   const first = again()

@@ -143,7 +143,7 @@ function groupSettings(config: Fields = {}): Settings {
     .filter((key) => key in config && textOf(config[key]) !== textOf(GROUP_DEFAULTS[key]))
     .map((key) => [key, textOf(config[key])])
   const attributes = Object.entries(attributesOf(config)).filter(([key]) => {
-    return !/^(quota|cold\.read|sqs\.(created|modified))\./.test(key) && !isRequestMode(key)
+    return !/^(quota|cold\.read|sqs\.(created|modified|move))\./.test(key) && !isRequestMode(key)
   })
   return Object.fromEntries([...fields, ...attributes])
 }

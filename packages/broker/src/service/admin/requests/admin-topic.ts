@@ -13,6 +13,7 @@ import {
   requireExt,
   type TopicFilterType,
 } from '@ringledger/protocol'
+import { keepsUnconsumed } from '@ringledger/settings'
 import {
   isSharedStatic,
   onlyRemovedRanges,
@@ -100,7 +101,7 @@ function checkSharedQueues(known: TopicConfig, config: Omit<TopicConfig, 'attrib
   )
 }
 
-/** All topics share one log, so none can keep its messages longer. */
+/** All topics share one log, so none can keep its consumed messages longer. */
 function checkRetention(
   attributes: TopicConfig['attributes'],
   { settings }: Needs<'settings'>,
@@ -108,6 +109,7 @@ function checkRetention(
   const { fileReservedTime } = settings
   const hours = Math.ceil((retentionMs({ attributes }) ?? 0) / HOUR_MS)
   if (hours <= fileReservedTime) return
+  if (attributes['retention.scope'] === 'unconsumed' && keepsUnconsumed(settings)) return
   throw invalid(
     `the attribute retention.time=${attributes['retention.time']} is rejected: the log's ` +
       `retention period is ${fileReservedTime} hours. To extend it for all topics, set ` +

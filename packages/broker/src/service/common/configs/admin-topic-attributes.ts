@@ -13,6 +13,7 @@ import {
   parseRetention,
   SENDS_PAUSED,
   SQS_RANGES,
+  SQS_TAG_PREFIX,
   SqsAttribute,
   topicNameProblem,
 } from '@ringledger/protocol'
@@ -39,6 +40,7 @@ interface AttributeRule {
 const MESSAGE_TYPES = ['UNSPECIFIED', 'NORMAL', 'FIFO', 'DELAY', 'TRANSACTION', 'PRIORITY', 'LITE']
 const MAX_EXPIRATION_MINUTES = 30 * 24 * 60
 const MAX_TEXT_LENGTH = 4096
+const ANY_TEXT: AttributeRule = { changeable: true, problem: () => undefined }
 
 export const TOPIC_RULES: ReadonlyMap<string, AttributeRule> = new Map([
   ['queue.type', { changeable: false, problem: oneOf('SimpleCQ', BATCH_QUEUE) }],
@@ -48,6 +50,7 @@ export const TOPIC_RULES: ReadonlyMap<string, AttributeRule> = new Map([
   ['lite.topic.expiration', { changeable: true, problem: expirationProblem }],
   // These are RingLedger extensions.
   ['retention.time', { changeable: true, problem: retentionProblem }],
+  ['retention.scope', { changeable: true, problem: oneOf('unconsumed') }],
   [HISTORY_RETENTION, { changeable: true, problem: retentionProblem }],
   ['store.once', { changeable: true, problem: oneOf('true', 'false') }],
   [SENDS_PAUSED, { changeable: true, problem: oneOf('starting', 'true') }],
@@ -73,6 +76,11 @@ export const GROUP_RULES: ReadonlyMap<string, AttributeRule> = new Map([
   [SqsAttribute.TOPIC, { changeable: true, problem: sqsTopicProblem }],
   [SqsAttribute.REDRIVE_QUEUE, { changeable: true, problem: groupNameProblem }],
   [SqsAttribute.CONTENT_DEDUPLICATION, { changeable: true, problem: oneOf('true', 'false') }],
+  [SqsAttribute.DEDUPLICATION_SCOPE, { changeable: true, problem: oneOf('messageGroup') }],
+  [SqsAttribute.THROUGHPUT_LIMIT, { changeable: true, problem: oneOf('perMessageGroupId') }],
+  [SqsAttribute.MOVE_TASK, ANY_TEXT],
+  [SqsAttribute.MOVE_CANCEL, ANY_TEXT],
+  [SQS_TAG_PREFIX, ANY_TEXT],
   ...Object.entries(SQS_RANGES).map(([name, { least, most }]) => rangeRule(name, least, most)),
   ...quotaRules('receive'),
 ])
@@ -210,7 +218,7 @@ function applyPart(
   if ((sign !== '+' && sign !== '-') || name === '' || (sign === '+' && equals < 0)) {
     throw invalid(`an attribute change must be +name=value or -name, not ${part}`)
   }
-  const rule = rules.get(name)
+  const rule = rules.get(name.startsWith(SQS_TAG_PREFIX) ? SQS_TAG_PREFIX : name)
   if (rule === undefined) {
     const quotas = [...rules.keys()].filter((known) => known.startsWith('quota.'))
     const isMeant = /quota|^(send|receive)\./.test(name)

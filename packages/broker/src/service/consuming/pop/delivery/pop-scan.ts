@@ -394,7 +394,11 @@ export class PopScan {
   #lookAhead(pop: PopRequest, queue: QueueView, window: KeyWindow, keyCount: number): void {
     // Keys that keep failing are ready again at once, and must not hide those behind the window.
     const leastCount = window.ready.values().next().value?.delivery === undefined ? 0 : 1
-    for (let count = 0; count < leastCount || window.ready.size < keyCount; count++) {
+    const isUnsure = (): boolean =>
+      pop.isOfQueue === true &&
+      window.readOffset < window.cursor &&
+      window.ready.values().some((head) => window.hasUnreadAfter(head))
+    for (let count = 0; count < leastCount || window.ready.size < keyCount || isUnsure(); count++) {
       const from = window.readOffset
       const maxMessages = window.readableCount(MAX_MESSAGES_PER_POP)
       if (maxMessages === 0 || from >= queue.maxOffset) return
@@ -405,7 +409,7 @@ export class PopScan {
       const limits = { maxMessages, maxBytes: LOOK_AHEAD_BYTES }
       const read = (): number => this.#read(pop, queue, from, limits, window)
       // Keys that are ready do not wait for the disk.
-      if (window.ready.size === 0) read()
+      if (window.ready.size === 0 || isUnsure()) read()
       else this.#context.store.reads.prefetch(read)
       if (window.readOffset === from) return
     }

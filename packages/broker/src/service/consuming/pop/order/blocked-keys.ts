@@ -32,7 +32,7 @@ type Context = Needs<'clock' | 'store'>
 export function blockedKeysOf(context: Context, window: OrderWindow): Unnamed<BlockedKey>[] {
   const offsets =
     window instanceof KeyWindow
-      ? Array.from(window.delivered(), ({ offset }) => offset)
+      ? [...window.delivered()].filter((one) => !one.isSuccessor).map(({ offset }) => offset)
       : [window.firstUnfinished]
   return offsets.flatMap((offset) => blockedAt(context, window, offset) ?? [])
 }
@@ -133,12 +133,17 @@ function countBlocked(
 ): { count: number; ageMs: number } {
   const [nowMs, wallMs] = [clock.monotonicMs(), clock.wallMs()]
   let [count, oldestMs] = [0, wallMs]
-  for (const delivery of windows.flatMap((window) => [...window.deliveries()])) {
+  const all = windows.flatMap((window) =>
+    Array.from(window.deliveries(), (one) => [window, one] as const),
+  )
+  for (const [window, delivery] of all) {
     // Until it commits, its messages still count in their previous deliveries.
     if (delivery.id < 0) continue
+    const { offsets } = delivery
     for (let left = delivery.openMask; left !== 0; left &= left - 1) {
       const sinceMs = blockedSinceMs(delivery, left & -left, nowMs, wallMs)
       if (sinceMs === undefined) continue
+      if (window.headAt(offsets[lowestIndex(left)] as number)?.isSuccessor) continue
       count += 1
       oldestMs = Math.min(oldestMs, sinceMs)
     }

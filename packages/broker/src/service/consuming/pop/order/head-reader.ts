@@ -1,8 +1,10 @@
 /**
- * Chooses the keys of a pop in key order, and reads the first message of each. Runs as an attempt.
+ * Chooses the keys of a pop in key order, and reads the first message of each, or for an SQS queue
+ * the first messages. Runs as an attempt.
  * Invariant: a message that cannot be read now postpones only its own key.
  */
 
+import { pushAll } from '@ringledger/base'
 import type { QueueView } from '../../../common/context/store-view.ts'
 import { copyKnown, isCold, isPending } from '../../../common/messages/queue-reader.ts'
 import type { ReadBuffers } from '../../../common/messages/read-buffers.ts'
@@ -89,6 +91,7 @@ export class HeadReader {
     let sizeBytes = 0
     const coldDelayMs = this.#context.store.coldReads.delayMs(pop.group)
     for (const head of this.#candidates(pop, window, limits.maxMessages, share)) {
+      if (head.isSuccessor && heads.at(-1)?.successor !== head) continue
       if (!this.#isReadable(pop, queue, head, coldDelayMs, result)) continue
       const totalBytes = sizeBytes + head.sizeBytes
       if (heads.length === 0 && totalBytes > allowedBytes) result.neededBytes = totalBytes
@@ -111,12 +114,21 @@ export class HeadReader {
     const heads = window
       .headsOf(missed?.offsets ?? [])
       .filter((head) => head.delivery === missed && head.key?.first === head && isFree(head))
-    if (heads.length > 0) return heads.slice(0, most)
+    if (heads.length > 0) {
+      const isMissed = (entry: WindowEntry): boolean => entry.delivery === missed && isFree(entry)
+      return heads.flatMap((head) => withSuccessors(pop, head, most, isMissed)).slice(0, most)
+    }
     // Only a redelivery can end the checkpoints that have timed out.
     const isLimited = tables.limit.isFull(pop.group)
+    const mayTake = (entry: WindowEntry): boolean =>
+      entry.delivery === undefined ? !isLimited : isFree(entry)
     for (const head of window.deliverable()) {
-      if (heads.length >= Math.min(most, share)) break
-      if (head.delivery === undefined ? !isLimited : isFree(head)) heads.push(head)
+      const left = Math.min(most, share) - heads.length
+      if (left <= 0) break
+      if (!mayTake(head)) continue
+      if (!pop.isOfQueue) heads.push(head)
+      else if (!window.hasUnreadAfter(head))
+        pushAll(heads, withSuccessors(pop, head, left, mayTake))
     }
     return heads
   }
@@ -167,6 +179,7 @@ export class HeadReader {
         isCopiedAtOnce(scan, topic, this.#context) &&
         reader.readAll(scan, topic, queueId, buffer)
       for (const [at, head] of heads.entries()) {
+        if (head.isSuccessor && !followsTaken(head, offsets)) continue
         const isInPlace = isCopied && at === offsets.length
         if (!isInPlace && !this.#copyOne(queue, head, buffer, sizeBytes)) continue
         const claimant = contest?.claimantOf(buffer, sizeBytes)
@@ -206,4 +219,27 @@ export class HeadReader {
     else window.postpone(head, context.clock.monotonicMs() + RETRY_MS)
     return false
   }
+}
+
+/** As in SQS, a receive takes as many messages of a message group as it can. */
+function withSuccessors(
+  { isOfQueue }: PopRequest,
+  head: WindowEntry,
+  most: number,
+  mayTake: (entry: WindowEntry) => boolean,
+): WindowEntry[] {
+  const entries = [head]
+  let next = isOfQueue ? head.successor : undefined
+  for (; next !== undefined && entries.length < most && mayTake(next); next = next.successor) {
+    entries.push(next)
+  }
+  return entries
+}
+
+/** Whether all earlier messages of its key have these offsets. */
+function followsTaken(entry: WindowEntry, offsets: readonly number[]): boolean {
+  for (let one = entry.key?.first; one && one !== entry; one = one.successor) {
+    if (!offsets.includes(one.offset)) return false
+  }
+  return true
 }

@@ -1,7 +1,8 @@
 /**
  * The window of a queue in key order: a cursor, and the unfinished messages below it, listed by key
  * and without their bodies. Invariants: a message below the cursor is finished unless it has an
- * entry; keys are read in ascending order; only the first entry of a key is ever ready.
+ * entry; keys are read in ascending order; only the first entry of a key is ever ready, and only
+ * while none is blocked. An SQS queue delivers its successors with it.
  */
 
 import { assert } from '@ringledger/base'
@@ -57,10 +58,31 @@ export class WindowEntry implements Head {
     return id < 0 || bit === 0 || visibleAtMsOf(order, bit) !== visibleAtMsOf(writtenOrder, bit)
   }
 
+  /** The next unfinished message of its key. */
+  get successor(): WindowEntry | undefined {
+    let next = this.nextOfKey
+    while (next !== undefined && next.key === undefined) next = next.nextOfKey
+    return next
+  }
+
+  /** It waits for an earlier message of its key. */
+  get isSuccessor(): boolean {
+    return this.key !== undefined && this.key.first !== this
+  }
+
   /** Undefined before its first delivery. */
   stateAt(nowMs: number): DeliveryState | undefined {
     return this.delivery && deliveryStateOf(this.delivery, this.maskIn(this.delivery), nowMs)
   }
+}
+
+/** The entries with a delivery are the first of their key. */
+function isBlocked({ first }: Key): boolean {
+  for (let entry: WindowEntry | undefined = first; entry; entry = entry.successor) {
+    if (entry.heapIndex >= 0) return true
+    if (entry.delivery === undefined) break
+  }
+  return false
 }
 
 export class KeyWindow implements OrderWindow, OpenWindow {
@@ -244,9 +266,16 @@ export class KeyWindow implements OrderWindow, OpenWindow {
     }
   }
 
-  setBlocked(entry: WindowEntry, isBlocked: boolean): void {
-    if (isBlocked) this.ready.delete(entry)
-    else if (entry.key?.first === entry && entry.heapIndex < 0) this.ready.add(entry)
+  setBlocked({ key }: WindowEntry, blocks: boolean): void {
+    if (key === undefined) return
+    if (blocks || isBlocked(key)) this.ready.delete(key.first)
+    else this.ready.add(key.first)
+  }
+
+  /** After a failover, a message of its last pop may have its key, and may still be in flight. */
+  hasUnreadAfter({ delivery }: WindowEntry): boolean {
+    if (this.#unread === undefined || delivery === undefined) return false
+    return delivery.openOffsets().some((offset) => offset >= this.readOffset)
   }
 
   /** Lets other keys pass a ready one whose message cannot be read now. */
@@ -327,7 +356,7 @@ export class KeyWindow implements OrderWindow, OpenWindow {
       if (key === undefined) continue
       assert(sizes.has(key) !== (key.first === entry), 'a key starts at its lowest offset')
       sizes.set(key, (sizes.get(key) ?? 0) + 1)
-      if (key.first !== entry || entry.heapIndex >= 0) continue
+      if (key.first !== entry || isBlocked(key)) continue
       assert(this.ready.has(entry), 'a key is blocked or ready')
       readyCount += 1
     }
@@ -366,6 +395,7 @@ export class KeyWindow implements OrderWindow, OpenWindow {
       key.last.nextOfKey = entry
       key.last = entry
       key.size += 1
+      if (entry.heapIndex >= 0) this.setBlocked(entry, true)
     }
   }
 
@@ -388,7 +418,7 @@ export class KeyWindow implements OrderWindow, OpenWindow {
     if (key === undefined) return
     key.size -= 1
     if (key.size === 0) this.#keys.delete(key.hash)
-    else if (key.first === entry) {
+    else {
       while (key.first.key === undefined) key.first = key.first.nextOfKey as WindowEntry
       this.setBlocked(key.first, false)
     }
