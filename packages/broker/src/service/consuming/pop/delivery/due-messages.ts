@@ -43,7 +43,7 @@ type Context = Needs<
 export class DueMessages {
   readonly #context: Context
   readonly #log: CheckpointLog
-  /** The checkpoints without a claim, by consumer group, oldest first. */
+  /** By consumer group, oldest first. A claim of some messages leaves the others their turn. */
   readonly #byGroup = new Map<string, Set<Checkpoint>>()
   readonly #claims = new WeakMap<Checkpoint, { mask: number; onCopied?: () => void }>()
   /** The callbacks of claims whose copies have committed, until dispatch has reached them. */
@@ -169,7 +169,6 @@ export class DueMessages {
 
   /** Calls back when a pop can find the copies, unless a delete has come first. */
   claim({ checkpoint, mask }: Claim, onCopied = (): void => {}): void {
-    this.#forget(checkpoint)
     this.#claims.set(checkpoint, { mask, onCopied })
     this.#log.table.retryAt(checkpoint, this.#context.clock.monotonicMs())
   }
@@ -198,6 +197,7 @@ export class DueMessages {
         this.#sweepAtMs = nowMs + SWEEP_MS
         return
       }
+      if (!checkpoint.isDone && this.#claims.has(checkpoint)) continue
       const { topic, queueId } = checkpoint.queue
       const first = reads.blocking('first offset', () => queues.keptMinOffset(topic, queueId))
       // What needs the disk is in memory for the next sweep.
@@ -212,6 +212,7 @@ export class DueMessages {
   *#unclaimed({ group, topic }: Pick<PopRequest, 'group' | 'topic'>): Generator<Checkpoint> {
     for (const checkpoint of this.#byGroup.get(group) ?? []) {
       if (checkpoint.isDone) this.#forget(checkpoint)
+      else if (this.#claims.has(checkpoint)) continue
       else if (poppedTopicOf(checkpoint.queue.topic, group) === topic.topicName) yield checkpoint
     }
   }
