@@ -6,7 +6,7 @@ import { after, before, describe, test } from 'node:test'
 import { within } from '../harness/eventually.ts'
 import { OwnProcess } from '../harness/line-process.ts'
 import { missingTools } from '../support/external-tools.ts'
-import { LARAVEL_SQS_DRIVER, node, php, python, spring } from './programs.ts'
+import { go, LARAVEL_SQS_DRIVER, node, php, python, spring } from './programs.ts'
 import { ADMIN, SecuredGateway } from './secured-gateway.ts'
 
 const PRODUCER = { accessKey: 'shop', secretKey: 'shop-secret' }
@@ -65,6 +65,11 @@ function clientsOf(gateway: SecuredGateway): void {
     const attempts = ['fails 1', 'fails 2', 'long 1', 'plain 1']
     const expected = attempts.map((attempt) => `${attempt} "größer\\n<&>" 0,255`)
     assert.deepEqual((await gateway.run(node('consumer.ts', 'node'))).sort(), expected)
+  })
+
+  test("Go's SDK", { skip: missingTools('go') }, async () => {
+    const lines = await gateway.run(go(gateway.certPath, 'go.fifo'))
+    assert.deepEqual(lines, ['map[team:shop]', 'a', 'b', 'gone true'])
   })
 
   test('squiss-ts creates its queue', async () => {

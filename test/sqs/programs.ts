@@ -2,6 +2,7 @@
 import { copyFileSync } from 'node:fs'
 import { delimiter, join, resolve } from 'node:path'
 import type { Program } from '../harness/client-driver.ts'
+import { goProgram } from '../harness/tools.ts'
 import { ProgramCache } from '../support/program-cache.ts'
 
 const HERE = import.meta.dirname
@@ -37,6 +38,11 @@ export function node(file: string, queue: string): Program {
     CACHE.run('npm', ['install', '--silent', '--ignore-scripts'], made)
   })
   return { command: process.execPath, args: [join(HERE, 'node', file), modules, queue] }
+}
+
+export function go(trustPath: string, queue: string): Program {
+  const command = goProgram(join(HERE, 'go-sdk'), ['go.mod', 'go.sum', 'main.go'])
+  return { command, args: [queue], env: { SSL_CERT_FILE: trustPath } }
 }
 
 /** `trustStore` has the password `changeit`. */

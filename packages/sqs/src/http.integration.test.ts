@@ -180,6 +180,15 @@ const requests = {
     { QueueName: or('odd', '__proto__', 'SCHEDULE_TOPIC_XXXX'), Attributes },
     'QueueName',
   ),
+  TagQueue: some(
+    { QueueUrl, Tags: fc.oneof(fc.constant({ a: 'b' }), Attributes) },
+    'QueueUrl',
+    'Tags',
+  ),
+  UntagQueue: some({ QueueUrl, TagKeys: names }, 'QueueUrl', 'TagKeys'),
+  ListQueueTags: some({ QueueUrl }, 'QueueUrl'),
+  StartMessageMoveTask: some({ SourceArn: QueueUrl, DestinationArn: QueueUrl }, 'SourceArn'),
+  CancelMessageMoveTask: some({ TaskHandle: or('b2RkIHg') }, 'TaskHandle'),
   ListQueues: some({ QueueNamePrefix: or('o'), MaxResults: or(1), NextToken: or('') }),
 }
 const calls = fc.oneof(
