@@ -144,11 +144,14 @@ test('messaging consumers with different tags each get their own messages', asyn
   const sender = new WaveSender(context, cluster())
   const [name, group] = [newName('Orders'), newName('billing')]
   await cluster().createTopic(name, 2)
-  const client = await connect({ nameServers: cluster().nameServer })
-  context.after(() => client.close())
-  const topic = client.topic(name, { valueEncoding: 'utf8' })
+  // One client would reject the second filter.
+  const clients = await Promise.all(
+    [0, 1].map(() => connect({ nameServers: cluster().nameServer })),
+  )
+  context.after(() => forAll(clients, (client) => client.close()))
   const got = { paid: [], refund: [], audit: [] }
   const consume = (tag, into = group) => {
+    const topic = clients[tag === 'refund' ? 1 : 0].topic(name, { valueEncoding: 'utf8' })
     return topic.consume({ group: into, tags: [tag] }, ({ value }) => void got[tag].push(value))
   }
   const arrive = (tag) => {

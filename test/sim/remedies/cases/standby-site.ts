@@ -83,6 +83,10 @@ export const CASES: readonly Case[] = [
     await drill.restart(drill.replica(advice.says(/^restart (n\d)/)))
   }),
   standbyCase('its link is repaired, after it has restarted without a leader', async (drill) => {
+    // Its resume mark gets a commit position only with a later entry. Without one, it has no time.
+    await drill.pass(5_000)
+    await drill.producer.send(drill.broker, 1)
+    await drill.pass(5_000)
     blockPeers(drill, drill.replica('n3'), true)
     await drill.restart(drill.replica('n3'))
     const advice = await drill.advice(/is cut off from its leader, and is \d+ s behind/)
