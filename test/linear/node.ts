@@ -181,6 +181,7 @@ async function main(config: NodeConfig): Promise<void> {
     group: 'linear',
     selfId: id,
     members,
+    secret: 'the secret of these replicas',
     segmentBytes: SEGMENT_BYTES,
     arenaBytes: ARENA_BYTES,
     maxEntryBytes: MAX_ENTRY_BYTES,

@@ -21,6 +21,7 @@ const options = {
   selfId: config.id,
   members: config.members.filter(({ id }) => !config.joins || id === config.id),
   joins: config.joins,
+  secret: 'the secret of these replicas',
   segmentBytes: 8192,
   foundingWaitMs: Number.POSITIVE_INFINITY,
   log(level, line, event) {
