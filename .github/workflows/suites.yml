@@ -15,6 +15,7 @@ jobs:
           - faults
           - gray
           - mutants
+          - long
           - apache
           - tools
           - install

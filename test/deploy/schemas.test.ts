@@ -109,8 +109,9 @@ test('the compose file is valid', () => {
   // The schema names itself and its parts as earlier drafts did.
   const validator = new Ajv2019({ strict: false, validateSchema: false, validateFormats: false })
   validator.removeKeyword('id')
-  const { properties, ...rest } = compose.composeSchema
-  // Compose knows a name for the whole since 2022.
+  const { properties, ...rest } = structuredClone(compose.composeSchema)
+  // Compose knows a name for the whole since 2022, and the content of a config since 2.23.1.
+  rest.definitions.config.properties.content = { type: 'string' }
   const isValid = validator.compile({
     ...rest,
     properties: { ...properties, name: { type: 'string' } },

@@ -86,7 +86,11 @@ test('the image has the major version of Node.js that the package requires', () 
 
 test('a change requires the suites of its paths, and a changed test file only its own', () => {
   assert.deepEqual(namesOf(requiredBy(['README.md', 'binary.txt'])), [])
-  assert.deepEqual(namesOf(requiredBy(['packages/migration/src/start.ts'])), ['upgrade', 'apache'])
+  assert.deepEqual(namesOf(requiredBy(['packages/migration/src/start.ts'])), [
+    'upgrade',
+    'long',
+    'apache',
+  ])
   assert.deepEqual(namesOf(requiredBy(['bin/run', 'packages/io/package.json'])), [
     'faults',
     'gray',
@@ -126,7 +130,7 @@ test('a new request code with its command requires about 25 minutes of CPU time 
 test('the code beside the exceptions still requires its suites', () => {
   for (const [file, names] of Object.entries({
     'packages/protocol/src/remoting/frame.ts': ['upgrade', 'clients'],
-    'packages/broker/src/service/producing/send/send.ts': ['clients', 'faults', 'gray'],
+    'packages/broker/src/service/producing/send/send.ts': ['clients', 'faults', 'gray', 'long'],
     'scripts/pack.mjs': ['install'],
     'test/sim/model/model.ts': ['faults', 'mutants', 'seeds'],
     'test/sim/commands/run.ts': ['tools'],

@@ -118,11 +118,8 @@ export const FIXED_SUITES: readonly Suite[] = [
   {
     name: 'upgrade',
     files: [
-      ...testsIn(
-        'upgrade',
-        'downgrade downgraded-store open-pops greatest-retry-count replica-secret',
-      ),
-      ...testsIn('upgrade', 'controller-mode pending-state plain-mode live-fake kept-position'),
+      ...testsIn('upgrade', 'downgrade downgraded-store open-pops greatest-retry-count'),
+      ...testsIn('upgrade', 'controller-mode pending-state plain-mode kept-position'),
     ],
     programs: [],
     paths: [
@@ -172,7 +169,6 @@ export const FIXED_SUITES: readonly Suite[] = [
   {
     name: 'faults',
     files: [
-      'bench/load/kinds/budget.integration.test.ts',
       'test/chaos/',
       'test/linear/',
       'test/load/',
@@ -236,6 +232,19 @@ export const FIXED_SUITES: readonly Suite[] = [
 
 /** Slow installations, tools and extra seeds. The paths of each are only its own code. */
 export const RELEASE_SUITES: readonly Suite[] = [
+  {
+    name: 'long',
+    files: [
+      'bench/load/kinds/budget.integration.test.ts',
+      ...testsIn('chaos', 'forgotten-group'),
+      ...testsIn('clients', 'broadcasting-scale crashing-message subscriptions'),
+      ...testsIn('load', 'churn'),
+      ...testsIn('upgrade', 'live-fake replica-secret'),
+    ],
+    programs: [],
+    paths: ['packages/broker', 'packages/migration', 'packages/network', 'packages/store'],
+    except: ADMIN_REQUESTS,
+  },
   {
     name: 'apache',
     files: [
