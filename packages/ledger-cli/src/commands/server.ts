@@ -235,7 +235,8 @@ function secretsIn(path: string | undefined): Pick<LedgerOptions, 'secret' | 'al
   } catch (error) {
     throw new LedgerError('BAD_CONFIG', `cannot read --secret-file: ${(error as Error).message}`)
   }
-  const [secret = '', alternateSecret, ...more] = text.trim().split(/\s*\n\s*/)
+  const lines = text.split('\n').map((line) => line.trim())
+  const [secret = '', alternateSecret, ...more] = lines.filter((line) => line !== '')
   if (more.length > 0) {
     throw new LedgerError(
       'BAD_CONFIG',
