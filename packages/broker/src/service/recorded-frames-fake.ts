@@ -62,6 +62,8 @@ export function replay(
 export interface CompareOptions {
   /** Fields that must be there, with any value. */
   readonly anyValue?: readonly string[]
+  /** Fields that only our response has, with their values. */
+  readonly added?: Readonly<Record<string, string>>
   /** Whether the remarks must be equal, too. */
   readonly remark?: boolean
 }
@@ -89,7 +91,7 @@ export function compareResponses(
   assert.equal(ours.code, theirs.code, `${name}: code (${ours.remark ?? ''})`)
   assert.equal(ours.flag, theirs.flag, `${name}: flag`)
   const ourExt = { ...ours.ext }
-  const theirExt = { ...theirs.ext }
+  const theirExt = { ...theirs.ext, ...options.added }
   for (const field of options.anyValue ?? []) {
     assert.equal(field in ourExt, field in theirExt, `${name}: ext ${field}`)
     delete ourExt[field]

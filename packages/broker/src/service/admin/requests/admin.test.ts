@@ -136,7 +136,9 @@ test('groups are created, shown and deleted as recorded', (t) => {
   // The recorded proxy had let consumers in before.
   broker.agent.context.subscriptionGroups.findOrCreate('GID_PX_S')
   broker.run()
-  replayAndCompare(broker, 'br-352-get-subscription-group-config')
+  replayAndCompare(broker, 'br-352-get-subscription-group-config', {
+    added: { suspendsOrdered: 'true' },
+  })
   replayAndCompareShape(broker, 'br-201-all-subscription-group')
   replayAndCompare(broker, 'br-207-delete-sub-group')
   assert.equal(broker.agent.context.subscriptionGroups.get('GID_ADM'), undefined)
