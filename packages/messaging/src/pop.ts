@@ -162,7 +162,7 @@ export class Source {
       ext: { ...this.#subscription, ...place, ...wanted },
     }
     try {
-      // The process may stand still before it reads the response.
+      // The process may be paused before it reads the response.
       const poppedByMs = performance.now() + wanted.pollTime
       const response = await connection.request(request, REQUEST_MS)
       const isEmpty = EMPTY.includes(response.code)
