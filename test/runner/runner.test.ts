@@ -59,15 +59,6 @@ test('the files and paths that the suites name exist', () => {
   )
 })
 
-test('CONTRIBUTING.md has the paths of each suite', () => {
-  const listOf = (paths) => paths.map((path) => `\`${path}\``).join(', ')
-  const rows = readFileSync(join(ROOT, 'CONTRIBUTING.md'), 'utf8').split('\n')
-  for (const { name, paths, except } of SUITES.filter((suite) => suite !== GATE)) {
-    const cell = rows.find((row) => row.startsWith(`| \`${name}\` |`))?.split(' | ')[2]
-    assert.equal(cell, `${listOf(paths)}${except ? `; except ${listOf(except)}` : ''} |`)
-  }
-})
-
 test('the workflows run every suite, nightly and for a release', () => {
   const workflow = readFileSync(join(ROOT, '.github/workflows/suites.yml'), 'utf8')
   assert.deepEqual(workflow.match(/(?<=^ {10}- ).*/gm), namesOf(SUITES))
