@@ -19,6 +19,7 @@ import {
 
 /** Handlers that always reject. The reason is obtained by calling them. */
 const REJECTING: readonly number[] = [RequestCode.GET_BROKER_HA_STATUS]
+/** Only for requests whose name does not say it all. */
 const NOTES: ReadonlyMap<number, string> = new Map<number, string>([
   [
     RequestCode.UPDATE_BROKER_CONFIG,
@@ -51,21 +52,8 @@ const NOTES: ReadonlyMap<number, string> = new Map<number, string>([
   ],
   [RequestCode.CONTROLLER_GET_METADATA_INFO, 'on the leader, which names itself as the controller'],
   [RequestCode.RECALL_MESSAGE, '16 `NO_PERMISSION` unless `recallMessageEnable=true`'],
-  [RequestCode.SET_MESSAGE_REQUEST_MODE, 'PULL or POP'],
-  [RequestCode.GRPC_CALL, 'a gRPC call that any replica serves'],
-  [RequestCode.GRPC_CALL_FOR_LEADER, 'a gRPC call that only the leader serves'],
-  [RequestCode.GET_MEMBERS, 'the membership configuration'],
-  [RequestCode.CHANGE_MEMBERS, 'one step of a membership change'],
-  [RequestCode.QUERY_MESSAGE_TIMELINE, 'what happened to a message'],
   [RequestCode.QUERY_HELD_MESSAGES, 'timer, delayed and half messages by key'],
   [RequestCode.SETTLE_ROUTES, 'defers rebalancing during `spread` and `drain`'],
-  [RequestCode.GET_BLOCKED_KEYS, 'the keys that wait for a failing or slow message'],
-  [RequestCode.DEAD_LETTER_BLOCKING_MESSAGE, 'moves such a message to the dead-letter queue'],
-  [RequestCode.GET_DEAD_LETTERS, 'the pending dead letters of a consumer group'],
-  [RequestCode.RESEND_DEAD_LETTERS, 'resends a batch of dead letters'],
-  [RequestCode.DISCARD_DEAD_LETTERS, 'discards dead letters'],
-  [RequestCode.PURGE_TOPIC, 'removes all messages of a topic'],
-  [RequestCode.DELETE_CONSUMER_OFFSETS, "deletes a consumer group's offsets of one topic"],
   [
     RequestCode.DELETE_TOPIC_IN_BROKER_LIST,
     'RocketMQ 5.5.1: 215 for up to 10,000 names in `topicList`',
@@ -73,26 +61,6 @@ const NOTES: ReadonlyMap<number, string> = new Map<number, string>([
   [
     RequestCode.DELETE_SUBSCRIPTION_GROUP_LIST,
     'RocketMQ 5.5.1: 207 for up to 10,000 names in `groupNameList`',
-  ],
-  [RequestCode.SKIP_HISTORY, 'accepts a gap in the history of topics'],
-  [RequestCode.ADOPT_HISTORY, "takes over a predecessor's packs"],
-  [RequestCode.VERIFY_BUCKET, 'checks the backup and the packs'],
-  [RequestCode.ACCEPT_LOST_PACKS, 'lists the messages of lost packs, and accepts their loss'],
-  [RequestCode.GET_PENDING_MESSAGES, 'timer, delayed and half messages by topic'],
-  [RequestCode.GET_ABANDONED_TRANSACTIONS, 'a page of abandoned transactions'],
-  [RequestCode.DISCARD_ABANDONED_TRANSACTIONS, 'stops reporting them'],
-  [RequestCode.ABANDON_TRANSACTIONS, 'abandons the open transactions of a producer group'],
-  [RequestCode.PROMOTE_REPLICA, 'promotes a replica of a standby site'],
-  [RequestCode.GIVE_UP_MESSAGES, 'lists or gives up stuck messages'],
-  [RequestCode.GIVE_UP_ENTRY, 'gives up a corrupt entry that has no copy'],
-  [RequestCode.GET_QUOTAS, 'quotas, and the heaviest senders and receivers'],
-  [RequestCode.UPDATE_USER_QUOTA, "changes a user's quota, or the default"],
-  [RequestCode.GET_THROUGHPUT_HISTORY, 'the throughput of the last hour'],
-  [RequestCode.GET_TOPIC_SUMMARIES, 'size, throughput and lag of all topics'],
-  [RequestCode.GET_CONSUMER_GROUP_SUMMARIES, 'the lag of all consumer groups'],
-  [
-    RequestCode.GET_MESSAGE_ACCOUNTING,
-    'the waiting, stranded, expired and skipped messages of a consumer group',
   ],
 ])
 const SERVERS = new Map(SUPPORTED_REQUESTS.map(({ code, server }) => [code, server]))
@@ -121,22 +89,26 @@ function tables(): Record<string, string> {
   const byNameServer = codesOf(nameServerHandlers)
   return {
     broker: table(
-      ['Code', 'Name', 'At a follower', 'Note'],
-      byBroker.map((code) => [String(code), named(code), atFollower(code), noteOf(code)]),
+      ['A follower', 'Requests'],
+      Array.from(Map.groupBy(byBroker, atFollower), ([action, codes]) => [action, listOf(codes)]),
     ),
-    'name server': table(
-      ['Code', 'Name'],
-      byNameServer.map((code) => [String(code), named(code)]),
+    notes: table(
+      ['Request', 'Note'],
+      byBroker.map((code) => [listOf([code]), noteOf(code)]).filter(([, note]) => note !== ''),
     ),
+    'name server': `${listOf(byNameServer)}\n`,
     unanswered: table(
       ['Requests', 'Reason'],
-      UNANSWERED_REQUESTS.map(([why, names]) => [requestList(names), why]),
+      UNANSWERED_REQUESTS.map(([why, names]) => [
+        listOf(names.map((name) => RequestCode[name])),
+        why,
+      ]),
     ),
   }
 }
 
-function requestList(names: readonly (keyof typeof RequestCode)[]): string {
-  return names.map((name) => `${RequestCode[name]} \`${name}\``).join(', ')
+function listOf(codes: readonly number[]): string {
+  return codes.map((code) => `${code} \`${nameOf.get(code)}\``).join(', ')
 }
 
 function handlersOfBroker(): TestBroker['agent']['handlers'] {
@@ -149,14 +121,10 @@ function codesOf(handlers: ReadonlyMap<number, unknown>): number[] {
   return [...handlers.keys()].sort((left, right) => left - right)
 }
 
-function named(code: number): string {
-  return `\`${nameOf.get(code) ?? 'no name of ours'}\``
-}
-
 function atFollower(code: number): string {
   const server = SERVERS.get(code)
-  if (server === 'leader') return 'rejected'
-  return server === 'forwarded' ? server : ''
+  if (server === 'leader') return 'rejects'
+  return server === 'forwarded' ? 'forwards' : 'serves'
 }
 
 function noteOf(code: number): string {

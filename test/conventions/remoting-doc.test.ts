@@ -27,7 +27,7 @@ test('docs/reference/requests.md lists the requests that are supported', () => {
 
 test('a table that is out of date is noticed, and one without a place is rejected', () => {
   const text = readFileSync(PATH, 'utf8')
-  const stale = text.replace(/^\| 34 .*\n/m, '')
+  const stale = text.replace('34 `HEART_BEAT`, ', '')
   assert.notEqual(stale, text)
   assert.equal(withTables(stale), text)
   assert.throws(() => withTables('no tables'), /no marker for "broker"/)

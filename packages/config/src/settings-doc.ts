@@ -15,8 +15,8 @@ type Row = readonly [key: string, setting: Setting<unknown>]
 const OPERATE = '../operate'
 const SETTINGS_PAGE = 'settings.md'
 
-const TABLE_HEAD = `| Key | Default | Range | Unit | Meaning |
-|---|---|---|---|---|
+const TABLE_HEAD = `| Key | Default | Range | Meaning |
+|---|---|---|---|
 `
 
 const HEAD = `# Broker settings
@@ -35,7 +35,7 @@ override the file. \`npm run docs\` generates this page. The name server has
 - Keys and values must be UTF-8. A byte order mark and comments in GBK are accepted.
 - Unknown keys, invalid values and contradictory settings prevent the start. All of them are
   reported at once, with file and line.
-- Apache RocketMQ ignores the settings marked *RingLedger only*.
+- Settings marked † are RingLedger's own, and Apache RocketMQ ignores them.
 - Settings marked ↻ can be [changed without a restart](#change-a-running-broker).
 `
 
@@ -86,8 +86,8 @@ const NAME_SERVER_HEAD = `# Name server settings
 also takes the [TLS settings](${SETTINGS_PAGE}#tls) and \`proxyProtocolFrom\`.
 \`npm run docs\` generates this page.
 
-Settings marked ↻ can be changed without a restart. The name server also writes the new value to
-its configuration file:
+Settings marked † are RingLedger's own. Those marked ↻ can be changed without a restart, and the
+name server then writes the new value to its configuration file:
 
 \`\`\`
 mqadmin updateNamesrvConfig -k orderMessageEnable -v true
@@ -126,9 +126,10 @@ function line([key, setting]: Row): string {
   const value = setting.format(setting.defaultValue)
   const shown = value === '' ? '' : `\`${value}\``
   const doc = setting.doc
-    .replace(/ ?RingLedger only\./, ' *RingLedger only.*')
+    .replace(/ ?RingLedger only\./, '')
     .replaceAll('|', '\\|')
     .replace(/<(\w+)>/g, '&lt;$1&gt;')
-  const live = setting.isLive ? ' ↻' : ''
-  return `| \`${key}\`${live} | ${shown} | ${setting.range ?? ''} | ${setting.unit ?? ''} | ${doc} |\n`
+  const marks = `${setting.isLive ? '↻' : ''}${setting.doc.includes('RingLedger only.') ? '†' : ''}`
+  const range = `${setting.range ?? ''} ${setting.unit ?? ''}`.trim()
+  return `| \`${key}\`${marks} | ${shown} | ${range} | ${doc} |\n`
 }

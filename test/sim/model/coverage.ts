@@ -3,6 +3,7 @@
  * named like one that only reads, or be excluded here with a reason.
  */
 import { readFileSync } from 'node:fs'
+import { RequestCode, SUPPORTED_REQUESTS } from '../../../packages/protocol/src/index.ts'
 import { FIRST_DEFAULTS_SEED } from './defaults/generate.ts'
 import { Situation } from './defaults/situations.ts'
 import { RECOVERIES } from './outages.ts'
@@ -46,9 +47,11 @@ export function uncovered(seen: ReadonlySet<string>, firstSeed = 1): string[] {
     return Object.values(Situation).filter((name) => !seen.has(name))
   }
   const excluded = new Set(Object.values(EXCLUDED).join(' ').split(' '))
-  // Convention tests keep both pages equal to the product's tables.
-  const requests = namesIn('requests', /^\| \d+ \| `(\w+)`/gm)
-  const commands = namesIn('mqadmin', /^### (\w+)$/gm)
+  const supported = new Set(SUPPORTED_REQUESTS.map(({ code }) => code))
+  const requests = Object.entries(RequestCode).flatMap(([name, code]) =>
+    supported.has(code) ? name : [],
+  )
+  const commands = commandNames()
   return [
     ...requests.filter((name) => !READ_ONLY_REQUEST.test(name)),
     ...commands.filter((name) => !READ_ONLY_COMMAND.test(name)),
@@ -57,7 +60,8 @@ export function uncovered(seen: ReadonlySet<string>, firstSeed = 1): string[] {
   ].filter((name) => !seen.has(name) && !excluded.has(name))
 }
 
-function namesIn(page: string, pattern: RegExp): string[] {
-  const text = readFileSync(new URL(`../../../docs/reference/${page}.md`, import.meta.url), 'utf8')
-  return [...text.matchAll(pattern)].map(([, name]) => name as string)
+/** A test keeps that page equal to the program. */
+function commandNames(): string[] {
+  const text = readFileSync(new URL('../../../docs/reference/mqadmin.md', import.meta.url), 'utf8')
+  return [...new Set(text.match(/(?<=^\| `)\w+/gm))]
 }
