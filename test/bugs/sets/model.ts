@@ -66,7 +66,7 @@ export const MODEL: Bug[] = bugSet('model', { oracle: 'model', seeds: 200 }, [
     edits: [
       [
         'packages/mqadmin/src/commands/topics/topic-change.ts',
-        'topicSettingsAt(admin, one, topic)',
+        'topicSettingsAt(admin, address, topic)',
         'undefined',
       ],
     ],

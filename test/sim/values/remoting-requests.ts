@@ -87,7 +87,7 @@ const USUAL: Templates = {
   ...same(true, 'dropRetries setZeroIfNotFound jstackEnable _UNIQUE_KEY_QUERY isDeleted distant'),
   ...same(true, 'fromTransactionCheck __ZONE_MODE asRegistered acceptStandardJsonOnly standby'),
   ...same(true, 'enableActingMaster followersTakeSends hasAllTopics leaderless isReserved'),
-  ...same(true, 'isRenewal isHeld isLeft'),
+  ...same(true, 'isRenewal isHeld isLeft mustBeNew mustExist createGroup'),
   ...same('0123456789abcdef', 'groupId groupIds'),
   ...same('User:odd', 'subject subjectFilter'),
   ...same('Topic:X', 'resource resourceFilter'),
@@ -267,7 +267,7 @@ const asked = { consumerGroup: 'Asked', clientId: 'life' }
 const liteGroup = { group: 'Lite' }
 
 const ADMINISTRATION: Rows = {
-  UPDATE_AND_CREATE_TOPIC: [`${TOPIC} attributes`],
+  UPDATE_AND_CREATE_TOPIC: [`${TOPIC} attributes mustBeNew? mustExist?`],
   UPDATE_AND_CREATE_TOPIC_LIST: ['', {}, json({ topicConfigList: [topicConfig] })],
   UPDATE_AND_CREATE_STATIC_TOPIC: [
     `${TOPIC} attributes?`,
@@ -277,7 +277,7 @@ const ADMINISTRATION: Rows = {
       hostedQueues: { 0: [{ bname: 'broker-a', logicOffset: 0 }] },
     }),
   ],
-  UPDATE_AND_CREATE_SUBSCRIPTIONGROUP: ['', {}, json(groupConfig)],
+  UPDATE_AND_CREATE_SUBSCRIPTIONGROUP: ['mustBeNew? mustExist?', {}, json(groupConfig)],
   UPDATE_AND_CREATE_SUBSCRIPTIONGROUP_LIST: ['', {}, json({ groupConfigList: [groupConfig] })],
   DELETE_TOPIC_IN_BROKER: ['', { topic: 'Y' }],
   DELETE_TOPIC_IN_BROKER_LIST: ['', {}, json({ topicList: ['Y'] })],
@@ -309,7 +309,7 @@ const ADMINISTRATION: Rows = {
   QUERY_CONSUME_TIME_SPAN: ['topic group'],
   QUERY_CORRECTION_OFFSET: ['topic compareGroup filterGroups?'],
   INVOKE_BROKER_TO_RESET_OFFSET: [
-    'topic group timestamp queueId? offset? dropRetries? dropDelayed?',
+    'topic group timestamp queueId? offset? dropRetries? dropDelayed? createGroup?',
   ],
   CLONE_GROUP_OFFSET: ['srcGroup destGroup topic'],
   UPDATE_COLD_DATA_FLOW_CTR_CONFIG: ['', {}, joined('=', { group: 'XG', threshold: 1_000 })],

@@ -15,6 +15,15 @@ export class AdminError extends Error {
   }
 }
 
+/** The cluster has responded, and lacks the topic, consumer group or message. */
+export class NotFoundError extends AdminError {}
+
+export class AlreadyExistsError extends AdminError {
+  constructor(name: string) {
+    super(`${name} already exists, and was not changed`)
+  }
+}
+
 /** No name server responds; the brokers may still be running. */
 export class NoNameServerError extends AdminError {}
 

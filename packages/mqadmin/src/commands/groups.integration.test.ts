@@ -229,6 +229,7 @@ test('resetOffsetByTime moves every queue and prints the new offsets', async (t)
       isForce: 'true',
       queueId: '-1',
       offset: '-1',
+      createGroup: 'true',
     },
   ])
   await cluster.run('resetOffsetByTime', ...argv.slice(0, 4), '-s', 'now', '-q', '2', '-o', '7')

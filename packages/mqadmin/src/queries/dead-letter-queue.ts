@@ -95,6 +95,27 @@ export class DeadLetterQueue {
     return { count, ranges: queues, unreachable: unreachable.sort() }
   }
 
+  /** `stored`: a message of the dead-letter topic. Undefined if it is no longer pending. */
+  async find(stored: MessageFacts): Promise<DeadLetter | undefined> {
+    const { queueId, queueOffset: from, properties } = stored
+    const { ranges, unreachable } = await this.pending()
+    // A copy that retention has moved is listed under the offset and the time of its original.
+    const movedMs = properties[PropertyName.FIRST_STORE_TIME]
+    const places = ranges
+      .filter((range) => range.queueId === queueId)
+      .map((range) => (movedMs === undefined ? { ...range, from, to: from + 1 } : range))
+    const isIt = (letter: DeadLetter): boolean =>
+      letter.messageId === stored.messageId &&
+      letter.bodyCrc === stored.bodyCrc &&
+      letter.storeTimestamp === Number(movedMs ?? stored.storeTimestamp)
+    for await (const { letters } of this.batches(places)) {
+      const found = letters.find(isIt)
+      if (found !== undefined) return found
+    }
+    if (unreachable.length === 0) return undefined
+    throw new AdminError(`the dead letter may be on ${unreachable.join(' or ')}, which is down`)
+  }
+
   /** Call it after `pending`. Returns the warnings. @throws AdminError */
   checkResend(): string[] {
     if (this.resending === 'impossible') {

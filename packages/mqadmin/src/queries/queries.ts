@@ -17,7 +17,7 @@ import {
 } from '@ringledger/protocol'
 import type { Admin, AdminRequest } from '../client/admin.ts'
 import { brokerOrCluster } from '../client/command.ts'
-import { AdminError } from '../client/errors.ts'
+import { AdminError, NotFoundError } from '../client/errors.ts'
 import { promptlyKnownBrokers } from './known-brokers.ts'
 
 export interface Broker {
@@ -163,7 +163,7 @@ export async function routeOf(admin: Admin, topic: string, asRegistered = true):
     throw new AdminError(`no running broker has the topic ${topic}`, hint)
   }
   const hint = 'list the topics with: mqadmin topicList   create one with: mqadmin updateTopic'
-  throw new AdminError(`no broker has the topic ${topic}`, hint)
+  throw new NotFoundError(`no broker has the topic ${topic}`, hint)
 }
 
 /** The broker groups that name servers have a record of, but that are not registered. */

@@ -17,6 +17,8 @@ export interface NewMessage {
   readonly flag: number
   readonly properties: ReadonlyMap<string, string>
   readonly body: Buffer
+  /** The send fails instead of creating its topic. */
+  readonly mustExist?: boolean | undefined
 }
 
 const PRODUCER_GROUP = 'PID_SMSC'
@@ -52,7 +54,7 @@ export async function sendAsClient(
 export function sendTo(
   admin: Admin,
   { broker, address }: { readonly broker: string; readonly address: string },
-  { topic, queueId, bornTimestampMs, flag, properties, body }: NewMessage,
+  { topic, queueId, bornTimestampMs, flag, properties, body, mustExist }: NewMessage,
 ): Promise<RemotingCommand> {
   return admin.invokeBroker(address, {
     code: RequestCode.SEND_MESSAGE_V2,
@@ -60,7 +62,8 @@ export function sendTo(
     ext: {
       a: PRODUCER_GROUP,
       b: topic,
-      c: SystemTopic.AUTO_CREATE_TOPIC_KEY,
+      // Every broker, also Apache's, creates a topic only from a template that exists.
+      c: mustExist ? topic : SystemTopic.AUTO_CREATE_TOPIC_KEY,
       d: QUEUES_OF_NEW_TOPICS,
       e: queueId,
       f: 0,

@@ -12,12 +12,14 @@ import {
   numberMember,
   optionalTextMember,
   parseJsonBody,
+  type RemotingCommand,
   RequestCode,
   ResponseCode,
   SystemTopic,
 } from '@ringledger/protocol'
 import type { Admin } from '../client/admin.ts'
 import { RejectedError } from '../client/errors.ts'
+import { type Precondition, preconditionFields } from '../client/precondition.ts'
 import { progressAt } from './consumer-groups.ts'
 import { findRoute } from './queries.ts'
 import { consumerGroupsOfTopic } from './topic-consumer-groups.ts'
@@ -89,10 +91,14 @@ export async function putTopicSettings(
   topic: string,
   settings: TopicSettings,
   attributes = '',
-): Promise<void> {
+  precondition: Precondition = {},
+): Promise<RemotingCommand> {
   const defaultTopic = SystemTopic.AUTO_CREATE_TOPIC_KEY
   const ext = { topic, defaultTopic, ...settings, attributes, force: false }
-  await admin.invokeBroker(address, { code: RequestCode.UPDATE_AND_CREATE_TOPIC, ext })
+  return await admin.invokeBroker(address, {
+    code: RequestCode.UPDATE_AND_CREATE_TOPIC,
+    ext: { ...ext, ...preconditionFields(precondition) },
+  })
 }
 
 /**

@@ -76,6 +76,11 @@ export interface SubscriptionGroupConfig {
 export const NEW_GROUP_FIELD = 'newGroup'
 /** Another: an ordered message that a consumer gives back with `suspend` uses no attempt. */
 export const ORDERED_SUSPEND_FIELD = 'suspendsOrdered'
+/**
+ * Of the response to the creation of a topic or consumer group with the field `mustBeNew`: it
+ * existed, and is unchanged. The response is a success only if it has the requested settings.
+ */
+export const EXISTED_FIELD = 'existed'
 
 export function defaultSubscriptionGroupConfig(groupName: string): SubscriptionGroupConfig {
   return {

@@ -51,6 +51,10 @@ export const CASES: readonly CommandCase[] = [
     effects: offsetsAre(GROUP, (offset) => offset === 0),
   },
   {
+    line: 'resetOffsetByTime -g Audit -t Orders -s 0',
+    effects: offsetsAre('Audit', (offset) => offset === 0),
+  },
+  {
     line: 'skipAccumulatedMessage -g Billing -t Orders',
     effects: offsetsAre(GROUP, (offset) => offset > 1),
     losesMessages: true,
@@ -122,7 +126,8 @@ export const CASES: readonly CommandCase[] = [
     effects: [NO_DEAD_LETTERS],
   },
   {
-    line: 'resendDeadLetter -g Audit -i <offsetMessageId>',
+    line: 'resendDeadLetter -g Audit -m PULL -i <offsetMessageId>',
+    alreadyDone: /already resent or discarded/,
     async prepare(drill) {
       drill.consumers.delete(await makeDeadLetters(drill))
       return JSON.parse(await drill.mqadmin('deadLetterList -g Audit --json')).letters[0]

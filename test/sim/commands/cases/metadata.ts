@@ -56,6 +56,16 @@ export const CASES: readonly CommandCase[] = [
     ],
   },
   {
+    line: 'updateTopic -c C -t News -r 3 -w 3 --mustBeNew',
+    effects: [row('topics', 'News', /"readQueueNums":3/)],
+    alreadyDone: /already exists/,
+  },
+  {
+    line: 'updateTopic -c C -t News -r 9 --mustExist',
+    given: ['updateTopic -c C -t News'],
+    effects: [row('topics', 'News', /"readQueueNums":9/)],
+  },
+  {
     line: 'updateTopicList -c C -f <file>',
     prepare: withFile('[{"topicName":"News"},{"topicName":"Orders","readQueueNums":5}]'),
     effects: [row('topics', 'News', /News/), row('topics', 'Orders', /"readQueueNums":5/)],
@@ -72,6 +82,15 @@ export const CASES: readonly CommandCase[] = [
   },
   {
     line: 'updateSubGroup -c C -g Billing -r 7',
+    effects: [row('groups', 'Billing', /"retryMaxTimes":7/)],
+  },
+  {
+    line: 'updateSubGroup -c C -g Audit -r 7 -o true --attributes +order.level=key --mustBeNew',
+    effects: [row('groups', 'Audit', /"retryMaxTimes":7/)],
+    alreadyDone: /already exists/,
+  },
+  {
+    line: 'updateSubGroup -c C -g Billing -r 7 --mustExist',
     effects: [row('groups', 'Billing', /"retryMaxTimes":7/)],
   },
   {

@@ -1,5 +1,6 @@
 /** updateSubGroup and resetOffsetByTime: change consumer groups. */
 
+import { isDeepStrictEqual } from 'node:util'
 import {
   asJsonObject,
   defaultSubscriptionGroupConfig,
@@ -16,6 +17,13 @@ import type { Admin } from '../../client/admin.ts'
 import { changeBrokers, changeEach } from '../../client/change.ts'
 import { type AdminCommand, count, ON_BROKERS, OPTION, trueOrFalse } from '../../client/command.ts'
 import { UsageError } from '../../client/errors.ts'
+import {
+  PRECONDITION_OPTIONS,
+  type Precondition,
+  preconditionFields,
+  requireCreated,
+  targetsUnder,
+} from '../../client/precondition.ts'
 import { parseTime } from '../../client/time.ts'
 import { columns } from '../../client/view.ts'
 import { skippedIn, skippedView } from '../../queries/accounting.ts'
@@ -28,7 +36,7 @@ import { DROP_RETRIES, retriesAfterReset } from './reset-retries.ts'
 /** With the default delays, they take less than a minute. */
 const FEW_RETRIES = 4
 
-interface GroupOptions {
+interface GroupOptions extends Precondition {
   readonly groupName: string
   readonly brokerAddr?: string
   readonly clusterName?: string
@@ -76,24 +84,41 @@ export const updateSubGroup: AdminCommand<GroupOptions> = {
       parse: retryPolicy,
     },
     { flags: '--attributes <changes>', description: '+name=value,-name', parse: attributeChanges },
+    ...PRECONDITION_OPTIONS,
   ],
   example: 'updateSubGroup -c RaftCluster -g my_group -r 16',
   async run(admin, options, progress) {
     const written: Record<string, SubscriptionGroupConfig> = {}
     const { groupName } = options
-    const targets = await leadersOf(admin, options)
-    const current = await Promise.all(targets.map((one) => storedConfig(admin, one, groupName)))
+    const name = `the consumer group ${groupName}`
+    const all = await Promise.all(
+      (await leadersOf(admin, options)).map(async (address) => {
+        return { address, current: await storedConfig(admin, address, groupName) }
+      }),
+    )
+    const defaults = defaultSubscriptionGroupConfig(groupName)
+    const found = await targetsUnder(options, name, all, (current) =>
+      isDeepStrictEqual(
+        { ...current, attributes: options.attributes ?? {} },
+        changed(defaults, options),
+      ),
+    )
     // A broker group that lacks the consumer group gets the settings of the others.
-    const template = current.find(Boolean) ?? defaultSubscriptionGroupConfig(groupName)
-    await changeEach(targets, async (address, at) => {
-      const config = {
-        ...changed(current[at] ?? template, options),
-        ...(!current[at] && { attributes: inherited(template.attributes, options.attributes) }),
+    const template = found.find(({ current }) => current)?.current ?? defaults
+    const targets = found.map(({ address }) => address)
+    const responses = await changeEach(targets, (address, at) => {
+      const { current } = found[at]!
+      written[address] = {
+        ...changed(current ?? template, options),
+        ...(!current && { attributes: inherited(template.attributes, options.attributes) }),
       }
-      const code = RequestCode.UPDATE_AND_CREATE_SUBSCRIPTIONGROUP
-      await admin.invokeBroker(address, { code, body: jsonBody(config) })
-      written[address] = config
+      return admin.invokeBroker(address, {
+        code: RequestCode.UPDATE_AND_CREATE_SUBSCRIPTIONGROUP,
+        ext: preconditionFields(options),
+        body: jsonBody(written[address]),
+      })
     })
+    requireCreated(name, responses)
     progress?.write(warningLines(Object.values(written).flatMap((one) => warningsOf(one, options))))
     return {
       json: written,
@@ -213,6 +238,7 @@ interface ResetOptions {
   readonly queue?: number
   readonly offset?: number
   readonly dropRetries?: boolean
+  readonly mustExist?: boolean
 }
 
 /** As an offset or queue id it means that none is given, as a timestamp the end of the queue. */
@@ -235,13 +261,12 @@ export const resetOffsetByTime: AdminCommand<ResetOptions> = {
     number('-q, --queue <id>', 'only this queue'),
     number('-o, --offset <offset>', 'to this offset of the queue, instead of the time'),
     DROP_RETRIES,
+    { flags: '--mustExist', description: 'fail instead of creating a missing consumer group' },
     { flags: '-f, --force <flag>', description: 'has no effect', parse: trueOrFalse },
   ],
   example: 'resetOffsetByTime -g my_group -t TopicTest -s now',
-  async run(
-    admin,
-    { group, topic, timestamp, broker, cluster, queue, offset, dropRetries = false },
-  ) {
+  async run(admin, options) {
+    const { group, topic, timestamp, broker, cluster, queue, offset, dropRetries = false } = options
     if (offset !== undefined && queue === undefined) {
       throw new UsageError('-o needs -q: an offset belongs to one queue')
     }
@@ -260,6 +285,7 @@ export const resetOffsetByTime: AdminCommand<ResetOptions> = {
       queueId: queue ?? NONE,
       offset: offset ?? NONE,
       ...(dropRetries && { dropRetries }),
+      ...(!options.mustExist && { createGroup: true }),
     }
     const queues = []
     const remarks = new Set<string>()
@@ -268,6 +294,7 @@ export const resetOffsetByTime: AdminCommand<ResetOptions> = {
     const responses = await changeBrokers(admin, targets, request)
     for (const response of responses) {
       if (response.remark) remarks.add(response.remark)
+      if (response.ext[NEW_GROUP_FIELD]) remarks.add(`created ${group} with default settings`)
       for (const [{ brokerName, queueId }, to] of queueEntries(response.body, 'offsetTable')) {
         queues.push({ broker: brokerName, queueId, offset: Number(to) })
       }

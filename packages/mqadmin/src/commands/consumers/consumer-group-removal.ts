@@ -219,7 +219,8 @@ export const skipAccumulatedMessage: AdminCommand<SkipOptions> = {
     { flags: '-f, --force <flag>', description: 'has no effect', parse: trueOrFalse },
   ],
   example: 'skipAccumulatedMessage -g my_group -t TopicTest',
-  run: (admin, options) => resetOffsetByTime.run(admin, { ...options, timestamp: END_OF_QUEUE }),
+  run: (admin, options) =>
+    resetOffsetByTime.run(admin, { ...options, timestamp: END_OF_QUEUE, mustExist: true }),
 }
 
 /** The timestamp that means the end of the queue. */

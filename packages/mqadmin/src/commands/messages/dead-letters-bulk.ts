@@ -59,6 +59,12 @@ const SELECTION: readonly OptionSpec[] = [
   },
 ]
 
+export const CONSUME_MODE: OptionSpec = {
+  flags: '-m, --consumeMode <mode>',
+  description: 'PULL for remoting push consumers, POP for gRPC consumers (default: detected)',
+  parse: oneOf('PULL', 'POP'),
+}
+
 const YES: OptionSpec = {
   flags: '-y, --yes',
   description: 'confirm; without it, the matching dead letters are only counted',
@@ -142,15 +148,7 @@ type ChangeOptions = Options & { readonly yes?: boolean; readonly consumeMode?: 
 export const resendDeadLetters: AdminCommand<ChangeOptions> = {
   name: 'resendDeadLetters',
   summary: 'Resend dead letters to their consumer group only, and remove them from its queue.',
-  options: [
-    ...SELECTION,
-    {
-      flags: '-m, --consumeMode <mode>',
-      description: 'PULL for remoting push consumers, POP for gRPC consumers (default: detected)',
-      parse: oneOf('PULL', 'POP'),
-    },
-    YES,
-  ],
+  options: [...SELECTION, CONSUME_MODE, YES],
   example: 'resendDeadLetters -g my_group -t TopicTest --yes',
   run(admin, options, progress) {
     const queue = new DeadLetterQueue(admin, options.group)

@@ -1,19 +1,21 @@
 /** resendDeadLetter: resends a dead letter to its consumer group through the retry topic. */
 
-import { PropertyName, ResponseCode, retryTopicOf } from '@ringledger/protocol'
+import { PropertyName, retryTopicOf } from '@ringledger/protocol'
 import type { Admin } from '../../client/admin.ts'
 import type { AdminCommand } from '../../client/command.ts'
-import { AdminError, RejectedError } from '../../client/errors.ts'
+import { AdminError, NotFoundError } from '../../client/errors.ts'
 import { UnsupportedError } from '../../queries/at-leader.ts'
-import { DeadLetterQueue } from '../../queries/dead-letter-queue.ts'
+import { type DeadLetter, DeadLetterQueue } from '../../queries/dead-letter-queue.ts'
 import type { MessageFacts } from '../../queries/messages.ts'
 import { leaderOf, writableQueues } from '../../queries/queries.ts'
 import { sendTo } from '../../queries/send.ts'
+import { CONSUME_MODE } from './dead-letters-bulk.ts'
 import { messageById } from './message-query.ts'
 
 interface Options {
   readonly group: string
   readonly msgId: string
+  readonly consumeMode?: string
 }
 
 const DEAD_LETTERS = '%DLQ%'
@@ -32,7 +34,7 @@ const NOT_KEPT: readonly string[] = [
 
 export const resendDeadLetter: AdminCommand<Options> = {
   name: 'resendDeadLetter',
-  summary: 'Resend one dead letter to its consumer group; also works with Apache RocketMQ.',
+  summary: 'Resend one pending dead letter to its consumer group; also works with Apache RocketMQ.',
   options: [
     { flags: '-g, --group <group>', description: 'consumer group name', required: true },
     {
@@ -40,9 +42,10 @@ export const resendDeadLetter: AdminCommand<Options> = {
       description: 'offset message id of the dead letter',
       required: true,
     },
+    CONSUME_MODE,
   ],
   example: 'resendDeadLetter -g please_rename_unique_group_name -i 7F0000010000…',
-  async run(admin, { group, msgId }, progress) {
+  async run(admin, { group, msgId, consumeMode }, progress) {
     const letter = await messageById(admin, msgId, `${DEAD_LETTERS}${group}`)
     if (letter.topic !== `${DEAD_LETTERS}${group}`) {
       throw new AdminError(
@@ -50,35 +53,43 @@ export const resendDeadLetter: AdminCommand<Options> = {
       )
     }
     const queue = new DeadLetterQueue(admin, group)
-    const isRemoved = await resendPending(queue, letter)
+    const isRemoved = await resendPending(queue, letter, consumeMode)
     const warnings = queue.checkResend()
     for (const warning of warnings) progress?.write(`warning: ${warning}\n`)
     if (!isRemoved) await send(admin, retryTopicOf(group), letter)
     const rest = isRemoved ? '' : '; the dead-letter queue is unchanged'
     const text = `resent ${letter.messageId} to the consumer group ${group}${rest}`
-    const json = { group, messageId: letter.messageId, ...(warnings.length > 0 && { warnings }) }
-    return { json, sections: [{ kind: 'text', text }] }
+    const json = { group, messageId: letter.messageId, isRemoved }
+    return {
+      json: { ...json, ...(warnings.length > 0 && { warnings }) },
+      sections: [{ kind: 'text', text }],
+    }
   },
 }
 
-/** False if the dead letter is not pending, or the broker cannot or may not resend it itself. */
-async function resendPending(queue: DeadLetterQueue, letter: MessageFacts): Promise<boolean> {
-  const { queueId, queueOffset: from, offsetMessageId } = letter
+/** False on Apache's brokers, which cannot remove a dead letter. @throws AdminError */
+async function resendPending(
+  queue: DeadLetterQueue,
+  letter: MessageFacts,
+  consumeMode: string | undefined,
+): Promise<boolean> {
+  let pending: DeadLetter | undefined
   try {
-    const { ranges } = await queue.pending()
-    const places = ranges.map(({ broker }) => ({ broker, queueId, from, to: from + 1 }))
-    for await (const { letters } of queue.batches(places)) {
-      if (letters[0]?.offsetMessageId !== offsetMessageId) continue
-      await queue.resend(letters)
-      return true
-    }
+    pending = await queue.find(letter)
   } catch (error) {
-    const isRejected = error instanceof RejectedError
-    const isModeUnknown = isRejected && error.code === ResponseCode.CONSUMER_NOT_ONLINE
-    const isDenied = isRejected && error.isAccessDenied
-    if (!(error instanceof UnsupportedError || isModeUnknown || isDenied)) throw error
+    if (error instanceof UnsupportedError) return false
+    throw error
   }
-  return false
+  const subject = `the dead letter ${letter.messageId}`
+  if (pending === undefined) {
+    throw new NotFoundError(`${subject} was already resent or discarded, so nothing was delivered`)
+  }
+  queue.checkResend()
+  if ((await queue.resend([pending], consumeMode)) > 0) return true
+  throw new NotFoundError(
+    `${subject} has just left its queue, so it was not resent again`,
+    'another command, or an attempt of this one before a failover, has resent or discarded it',
+  )
 }
 
 /** Only this consumer group reads its retry topic, so no other one receives a duplicate. */

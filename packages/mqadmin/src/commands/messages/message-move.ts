@@ -24,6 +24,7 @@ interface SendOptions {
   readonly tags?: string
   readonly broker?: string
   readonly qid?: number
+  readonly mustExist?: boolean
 }
 
 export const sendMessage: AdminCommand<SendOptions> = {
@@ -36,6 +37,7 @@ export const sendMessage: AdminCommand<SendOptions> = {
     { flags: '-c, --tags <tag>', description: 'tag' },
     { flags: '-b, --broker <name>', description: 'to this broker name' },
     { flags: '-i, --qid <id>', description: 'to this queue (with -b)', parse: count(0) },
+    { flags: '--mustExist', description: 'fail instead of creating a missing topic' },
     {
       flags: '-m, --msgTraceEnable <flag>',
       description: 'only false is supported: no trace is written',
@@ -53,6 +55,7 @@ export const sendMessage: AdminCommand<SendOptions> = {
       flag: 0,
       properties: propertiesOf(options, uniqueId),
       body: Buffer.from(options.body),
+      mustExist: options.mustExist,
     })
     const sent = {
       broker: target.broker.name,
@@ -90,10 +93,12 @@ interface Target {
   queueId: number
 }
 
-async function targetOf(admin: Admin, { topic, broker, qid }: SendOptions): Promise<Target> {
+async function targetOf(admin: Admin, options: SendOptions): Promise<Target> {
+  const { topic, broker, qid } = options
   if (qid !== undefined && broker === undefined) {
     throw new UsageError('-i needs -b: a queue id belongs to one broker')
   }
+  if (options.mustExist) await routeOf(admin, topic)
   const all = await writableQueues(admin, topic)
   const usable = all.filter((target) => broker === undefined || target.broker.name === broker)
   const chosen = usable[usable.length > 1 ? randomInt(usable.length) : 0]
@@ -112,8 +117,9 @@ function propertiesOf({ key, tags }: SendOptions, uniqueId: string): Map<string,
   return new Map([
     [PropertyName.UNIQ_KEY, uniqueId],
     [PropertyName.WAIT, 'true'],
-    [PropertyName.KEYS, key ?? ''],
-    [PropertyName.TAGS, tags ?? ''],
+    // Subscriptions and searches never have spaces around a tag or a key.
+    [PropertyName.KEYS, key?.trim().replace(/\s+/g, ' ') ?? ''],
+    [PropertyName.TAGS, tags?.trim() ?? ''],
   ])
 }
 

@@ -1,5 +1,6 @@
 /** updateTopic and deleteTopic: change topics. */
 
+import { isDeepStrictEqual } from 'node:util'
 import { pushAll } from '@ringledger/base'
 import { RequestCode, ResponseCode, TopicSysFlag } from '@ringledger/protocol'
 import type { Admin } from '../../client/admin.ts'
@@ -18,6 +19,13 @@ import {
   oneOf,
   trueOrFalse,
 } from '../../client/command.ts'
+import {
+  PRECONDITION_OPTIONS,
+  type Precondition,
+  requireCreated,
+  type Target,
+  targetsUnder,
+} from '../../client/precondition.ts'
 import { columns } from '../../client/view.ts'
 import { countsByGroup, skippedView } from '../../queries/accounting.ts'
 import {
@@ -38,8 +46,9 @@ import {
   topicSettingsAt,
   warningSections,
 } from '../../queries/topic-settings.ts'
+import { topicStatsAt } from '../../queries/topic-stats.ts'
 
-interface UpdateOptions extends LossOptions {
+interface UpdateOptions extends LossOptions, Precondition {
   readonly topic: string
   readonly brokerAddr?: string
   readonly clusterName?: string
@@ -85,31 +94,34 @@ export const updateTopic: AdminCommand<UpdateOptions> = {
       parse: trueOrFalse,
     },
     { flags: '-a, --attributes <changes>', description: '+name=value,-name' },
+    ...PRECONDITION_OPTIONS,
     ...LOSS_OPTIONS,
   ],
   example: 'updateTopic -c RaftCluster -t TopicTest -r 8 -w 8',
   async run(admin, options, progress) {
     const { topic, attributes = '' } = options
-    const targets = await leadersOf(admin, options)
+    const found = await targetsOf(admin, options)
+    const targets = found.map(({ address }) => address)
     const losses = await attributeWarnings(admin, targets, { topic, attributes }, options)
     const preview = announceLosses(losses, options, progress)
     if (preview !== undefined) return preview
-    const current = await Promise.all(targets.map((one) => topicSettingsAt(admin, one, topic)))
+    const current = found.map((one) => one.current)
     // A broker group that lacks the topic gets the settings of the others.
     const template = current.find((settings) => settings !== undefined) ?? NEW_TOPIC
     const written = new Map<string, TopicSettings>()
     // The console shows no progress.
     const warnings = progress === undefined ? losses : []
-    await changeEach(targets, async (address, at) => {
+    const responses = await changeEach(targets, async (address, at) => {
       const settings = changed(current[at] ?? template, options)
       pushAll(warnings, await strandingWarnings(admin, address, topic, current[at], settings))
-      await putTopicSettings(admin, address, topic, settings, attributes)
       written.set(address, settings)
+      return await putTopicSettings(admin, address, topic, settings, attributes, options)
     })
     const orderConf = await changeInSteps((done) => {
       done(`updated ${topic} on ${targets.join(', ')}`)
       return updateOrderList(admin, options, written)
     })
+    requireCreated(`the topic ${topic}`, responses)
     const [settings = changed(template, options)] = written.values()
     return {
       json: { topic, ...settings, attributes, brokers: targets, orderConf, warnings },
@@ -126,6 +138,24 @@ export const updateTopic: AdminCommand<UpdateOptions> = {
       ],
     }
   },
+}
+
+async function targetsOf(
+  admin: Admin,
+  options: UpdateOptions,
+): Promise<readonly Target<TopicSettings>[]> {
+  const { topic } = options
+  const all = await Promise.all(
+    (await leadersOf(admin, options)).map(async (address) => {
+      return { address, current: await topicSettingsAt(admin, address, topic) }
+    }),
+  )
+  // More queues would change the order of a topic that is in use.
+  return await targetsUnder(options, `the topic ${topic}`, all, async (current, address) => {
+    if (!isDeepStrictEqual(current, changed(NEW_TOPIC, options))) return false
+    const { queues } = await topicStatsAt(admin, address, topic)
+    return queues.every(({ maxOffset }) => maxOffset === 0)
+  })
 }
 
 function changed(settings: TopicSettings, options: UpdateOptions): TopicSettings {

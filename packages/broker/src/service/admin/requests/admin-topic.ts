@@ -30,6 +30,7 @@ import {
   changedAttributes,
 } from '../../common/configs/admin-topic-attributes.ts'
 import { listInBody } from '../../common/configs/body-list.ts'
+import { checkPrecondition } from '../../common/configs/precondition.ts'
 import {
   onlyRetryHistory,
   shownAttributes,
@@ -85,7 +86,7 @@ export function topicChange(
   const attributes = { ...storedAttributes(shown, known?.attributes), ...removed, ...own }
   const retryHistory = onlyRetryHistory(latest?.attributes ?? {})
   const changed: TopicConfig = { ...config, attributes: { ...retryHistory, ...attributes } }
-  if (known !== undefined && sameTopic(known, changed)) return undefined
+  if (latest !== undefined && latest === known && sameTopic(known, changed)) return undefined
   checkHistory({ ...config, attributes }, known, context)
   return { kind: 'topic', config: changed }
 }
@@ -153,19 +154,29 @@ export const handleUpdateTopic: Handler<TopicChangeNeeds | 'respond' | 'guard' |
   { ext, ticket },
   context,
 ) => {
-  const changes = (): StateRecord[] => {
+  const changes = (): [StateRecord[], Response | undefined] => {
     requireServing(context)
-    const change = topicChange(topicInHeader(ext), ext.attributes ?? '', context)
-    return change === undefined ? [] : [change]
+    const config = topicInHeader(ext)
+    const known = context.topics.get(config.topicName)
+    const change = topicChange(config, ext.attributes ?? '', context)
+    const unchanged = checkPrecondition(ext, {
+      name: `the topic ${config.topicName}`,
+      missingCode: ResponseCode.TOPIC_NOT_EXIST,
+      latest: context.changes.latestTopic(config.topicName, known),
+      wanted: change?.kind === 'topic' ? change.config : known,
+    })
+    return [change === undefined || unchanged ? [] : [change], unchanged]
   }
-  const records = changes()
-  if (!beginsHistory(records[0], context)) return respondWhenApplied(ticket, context, records)
+  const [records, unchanged] = changes()
+  if (!beginsHistory(records[0], context))
+    return respondWhenApplied(ticket, context, records, unchanged)
   context.bucketProbe.check((problem) => {
     let response: Response | undefined
     try {
       requireProbed(problem)
       // The topic may have changed meanwhile.
-      response = respondWhenApplied(ticket, context, changes())
+      const [latest, success] = changes()
+      response = respondWhenApplied(ticket, context, latest, success)
     } catch (error) {
       response = failureResponse(context, error)
     }

@@ -164,6 +164,8 @@ export class SubscriptionGroups {
     const group = config.groupName
     if (!this.#dependencies.role.serving) return
     if (this.#creating.has(group) || this.#creating.size >= MAX_CREATIONS) return
+    // The defaults would replace the settings of an operator's creation in flight.
+    if (this.#dependencies.changes.latest.groups.get(group) !== undefined) return
     // A failed creation is retried when the consumer group is next used.
     const failure = this.#dependencies.changes.propose({ kind: 'group', config }, () =>
       this.#creating.delete(group),

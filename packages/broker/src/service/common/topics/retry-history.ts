@@ -63,7 +63,8 @@ function missingConfig(
   const { changes, store, topics } = context
   const known = topics.get(fresh.topicName)
   if (source === undefined || !store.state.history.topics.has(source) || isRetryTopic(source)) {
-    return known === undefined ? fresh : undefined
+    // The defaults would replace the settings of an operator's creation in flight.
+    return known === undefined ? (changes.latestTopic(fresh.topicName, known) ?? fresh) : undefined
   }
   const latest = changes.latestTopic(fresh.topicName, known)
   // A record would undo the deletion in flight.

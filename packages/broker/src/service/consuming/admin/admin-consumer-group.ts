@@ -28,6 +28,7 @@ import {
   GROUP_RULES,
 } from '../../common/configs/admin-topic-attributes.ts'
 import { listInBody } from '../../common/configs/body-list.ts'
+import { checkPrecondition } from '../../common/configs/precondition.ts'
 import { checkSqsQueue } from '../../common/configs/sqs-configs.ts'
 import {
   applied,
@@ -58,7 +59,7 @@ const MAX_GROUPS_PER_REQUEST = 10_000
 
 type ChangeContext = OrderLevelContext & GroupChangeContext & Needs<'changes'>
 
-function groupChange(data: JsonObject, context: ChangeContext): StateRecord {
+function groupChange(data: JsonObject, context: ChangeContext): StateRecord & { kind: 'group' } {
   const config = requestedConsumerGroupConfig(data)
   if (typeof config === 'string') throw invalid(config)
   const { store, subscriptionGroups } = context
@@ -83,7 +84,15 @@ export const handleUpdateConsumerGroup: Handler<
   'respond' | 'changes' | 'guard' | 'log' | 'role' | keyof ChangeContext
 > = (request, context) => {
   requireServing(context)
-  return respondWhenApplied(request.ticket, context, [groupChange(bodyObject(request), context)])
+  const change = groupChange(bodyObject(request), context)
+  const latest = context.changes.latest.groups.get(change.config.groupName)
+  const unchanged = checkPrecondition(request.ext, {
+    name: `the consumer group ${change.config.groupName}`,
+    missingCode: ResponseCode.SUBSCRIPTION_GROUP_NOT_EXIST,
+    latest: latest && asPermanent(latest),
+    wanted: asPermanent(change.config),
+  })
+  return respondWhenApplied(request.ticket, context, unchanged ? [] : [change], unchanged)
 }
 
 export const handleUpdateConsumerGroupList: SlicedHandler<

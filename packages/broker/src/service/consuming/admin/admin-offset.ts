@@ -9,6 +9,7 @@ import {
   extLong,
   isReaderName,
   jsonBody,
+  NEW_GROUP_FIELD,
   objectKeyMap,
   RequestCode,
   ResponseCode,
@@ -16,8 +17,13 @@ import {
   sqsTopicOf,
 } from '@ringledger/protocol'
 import { orWhenPending } from '@ringledger/store'
-import { KEPT_POSITION_GROUP } from '@ringledger/store/state'
 import {
+  type ConsumerGroupConfig,
+  KEPT_POSITION_GROUP,
+  type StateRecord,
+} from '@ringledger/store/state'
+import {
+  applied,
   confirmLeadership,
   messageQueue,
   requireServing,
@@ -61,12 +67,7 @@ export const handleResetOffset: SlicedHandler = function* ({ ext }, context) {
   if (config === undefined) {
     throw new RequestError(ResponseCode.TOPIC_NOT_EXIST, `Topic ${topic} does not exist`)
   }
-  if (context.subscriptionGroups.get(group) === undefined) {
-    throw new RequestError(
-      ResponseCode.SUBSCRIPTION_GROUP_NOT_EXIST,
-      `Group ${group} does not exist`,
-    )
-  }
+  const created = groupToCreate(ext, group, context)
   requireOffsetsOnBroker(context, group)
   const drops = extBool(ext, 'dropRetries', false)
   if (drops && extInt(ext, 'queueId', NOT_GIVEN) >= 0) {
@@ -76,6 +77,9 @@ export const handleResetOffset: SlicedHandler = function* ({ ext }, context) {
   if (extBool(ext, 'dropDelayed', false)) yield* dropDelayed(topic, group, context)
   const read = (): ResetEntries => resetEntries(ext, topic, config.readQueueNums, context)
   const entries = yield* loaded(context, read)
+  const creationOf = (config: ConsumerGroupConfig): StateRecord | undefined =>
+    context.changes.latest.groups.get(group) ? undefined : { kind: 'group', config }
+  if (created !== undefined) yield* applied([created], creationOf, context)
   // A drop after a rewind would end the pops of the replayed messages too.
   const isSkip = extLong(ext, 'timestamp') < 0
   let dropped = drops && !isSkip ? yield* dropPassed(topic, group, context) : 0
@@ -88,11 +92,29 @@ export const handleResetOffset: SlicedHandler = function* ({ ext }, context) {
   const counts = {
     skipped: String(skipped),
     isUpperBound: String(mayFilter(context, group, topic)),
+    ...(created && { [NEW_GROUP_FIELD]: 'true' }),
     ...(drops && { dropped: String(dropped) }),
     ...(yield* leftByReset(topic, group, context)),
   }
   const body = jsonBody({ offsetTable: table })
   return { ...SUCCESS, ext: counts, body, ...(remark !== undefined && { remark }) }
+}
+
+/** With `createGroup`, a reset creates a missing consumer group as its first consumer would. */
+function groupToCreate(
+  ext: Readonly<Record<string, string>>,
+  group: string,
+  { store, subscriptionGroups }: Needs<'store' | 'subscriptionGroups'>,
+): ConsumerGroupConfig | undefined {
+  if (subscriptionGroups.get(group) !== undefined) return undefined
+  // A lane starts where it opens.
+  const isLane = store.state.derived.baselineOf(group) !== undefined
+  const mayCreate = extBool(ext, 'createGroup', false) && !isLane
+  const config = mayCreate ? subscriptionGroups.wouldBe(group) : undefined
+  if (config !== undefined) return config
+  const remedy = mayCreate ? ', and this broker does not create it: create it first' : ''
+  const remark = `Group ${group} does not exist${remedy}`
+  throw new RequestError(ResponseCode.SUBSCRIPTION_GROUP_NOT_EXIST, remark)
 }
 
 /** For the purge of an SQS queue. No consumer group gets these messages. */
