@@ -62,13 +62,15 @@ export interface Topic<Value> {
     values: Iterable<Value> | AsyncIterable<Value>,
     options?: Omit<SendOptions, 'id'> | ((value: Value) => SendOptions),
   ): Promise<number>
+  /** Cancels the delayed or scheduled messages with this id, whose sends must have resolved. */
+  cancel(id: string): Promise<CancelOutcome>
   /** Resolves when `send` accepts a message. */
   ready(): Promise<void>
   /** Stores the message, runs `work`, and delivers the message unless `work` throws. */
   transaction<Result>(
     value: Value,
     work: (message: { readonly id: string }) => Result | PromiseLike<Result>,
-    options?: Omit<SendOptions, 'delayMs' | 'orderKey' | 'priority'>,
+    options?: Omit<SendOptions, 'delayMs' | 'deliverAt' | 'orderKey' | 'priority'>,
   ): Promise<Result>
   /** Returning from the handler acknowledges the message, and throwing retries it. */
   consume(options: ConsumeOptions, handler: (message: Delivery<Value>) => unknown): Consumer
@@ -81,6 +83,9 @@ export interface Topic<Value> {
   receive(options: ConsumeOptions): Consumer & AsyncIterable<Received<Value>>
 }
 
+/** What has become of the newest message with an id, as far as the log reaches back. */
+export type CancelOutcome = 'cancelled' | 'delivered' | 'not-found'
+
 export interface SendOptions {
   /** Sends with one key are stored in the order of their calls. */
   readonly orderKey?: string | undefined
@@ -91,6 +96,8 @@ export interface SendOptions {
   /** Default: a new one. A topic with `store.once=true` drops the repetition of a message. */
   readonly id?: string | undefined
   readonly delayMs?: number | undefined
+  /** By the broker's clock, and by default up to 400 days ahead. A time in the past means now. */
+  readonly deliverAt?: Date | undefined
   /** For a priority topic. */
   readonly priority?: number | undefined
   /** Default: the client chooses. */

@@ -24,6 +24,7 @@ import {
   type Topic,
   type TopicOptions,
 } from './api.ts'
+import { cancel } from './cancel.ts'
 import {
   batchSettingsOf,
   type ConsumerSettings,
@@ -152,6 +153,7 @@ class MessagingClient implements Client {
       send: (value, given) => send(value, given),
       sendAll: (values, given) =>
         this.#sendAll(values, given, (value, own) => send(value, own, OF_MANY)),
+      cancel: (id) => cancel(route, id),
       ready: () => this.#buffer.ready(),
       transaction: async (value, work, given = {}) => {
         check(transactions, 'transaction needs the option transactions of the topic')

@@ -1,4 +1,5 @@
 /** Checks options, and turns responses into errors. An error that is not transient is not retried. */
+import { isDate } from 'node:util/types'
 import { knownAcrossCopies } from '@ringledger/base'
 import { type RemotingCommand, ResponseCode } from '@ringledger/protocol'
 import { MessagingError, type MessagingErrorCode } from './api.ts'
@@ -74,4 +75,10 @@ export function integer(
   if (Number.isInteger(value) && value >= least && value <= most) return value
   const text = `${name} must be an integer from ${least} to ${most}, not ${String(value)}`
   throw new MessagingError('BAD_REQUEST', text)
+}
+
+/** Only a `Date`, because a number of seconds would pass for a time in 1970. */
+export function timeMsOf(name: string, time: Date): number {
+  check(isDate(time) && time.getTime() >= 0, `${name} must be a valid Date, from 1970 on`)
+  return time.getTime()
 }

@@ -20,7 +20,7 @@ import {
   type TopicOptions,
   type ValueCodec,
 } from './api.ts'
-import { check, checkNames, integer, wrapped } from './errors.ts'
+import { check, checkNames, integer, timeMsOf, wrapped } from './errors.ts'
 
 export interface Encoded extends BatchElement {
   readonly id: string
@@ -30,7 +30,7 @@ export interface Encoded extends BatchElement {
 type Encoder<Value> = { encode(value: Value): Uint8Array | string }
 export type Codec<Value> = Encoder<Value> & Pick<ValueCodec<Value>, 'decode'>
 
-const OPTIONS = 'orderKey tag keys properties id delayMs priority queue signal'.split(' ')
+const OPTIONS = 'orderKey tag keys properties id delayMs deliverAt priority queue signal'.split(' ')
 const SYSTEM_PROPERTIES: ReadonlySet<string> = new Set(Object.values(PropertyName))
 /** JSON's escapes can make the properties in a header six times as long. */
 const MAX_BODY_BYTES = MAX_FRAME_BYTES - 8 * MAX_PROPERTIES_BYTES
@@ -118,10 +118,14 @@ function checkSize(what: string, { length }: Buffer, mostBytes: number): void {
 
 function propertiesOf(options: SendOptions): string {
   checkNames(options, OPTIONS)
-  const { orderKey, tag, keys, properties, id, delayMs, priority, queue, signal } = options
+  const { orderKey, tag, keys, properties, id, delayMs, deliverAt, priority, queue, signal } =
+    options
   const kinds = Number(orderKey !== undefined) + Number(!!delayMs) + Number(priority !== undefined)
-  check(kinds <= 1, 'a message can have only one of orderKey, delayMs and priority')
-  check(id === undefined || isWord(id, 128), 'id must be 1 to 128 characters without spaces')
+  check(
+    kinds + Number(deliverAt !== undefined) <= 1,
+    'a message can have only one of orderKey, delayMs, deliverAt and priority',
+  )
+  if (id !== undefined) checkId(id)
   check(
     signal === undefined || typeof signal?.aborted === 'boolean',
     'signal is not an AbortSignal',
@@ -137,6 +141,9 @@ function propertiesOf(options: SendOptions): string {
   if (delayMs !== undefined && integer('delayMs', delayMs, 0, 2 ** 48) > 0) {
     text += property(PropertyName.TIMER_DELAY_MS, String(delayMs))
   }
+  if (deliverAt !== undefined) {
+    text += property(PropertyName.TIMER_DELIVER_MS, String(timeMsOf('deliverAt', deliverAt)))
+  }
   if (priority !== undefined) {
     text += property(PropertyName.PRIORITY, String(integer('priority', priority, 0)))
   }
@@ -148,6 +155,10 @@ function propertiesOf(options: SendOptions): string {
     text += property(name, value)
   }
   return text
+}
+
+export function checkId(id: string): void {
+  check(isWord(id, 128), 'id must be 1 to 128 characters without spaces')
 }
 
 export function checkTag(tag: string): string {

@@ -70,7 +70,6 @@ const BATCH_BYTES = 256 * 1024
 /** Messages in flight per queue that must go alone. */
 const MAX_SINGLES = 32
 const SWEEP_MS = 100
-const DEFAULT_TIMEOUT_MS = 10_000
 /** An estimate of a pending message's objects. It also keeps a batch below the brokers' count. */
 const ENTRY_BYTES = 512
 /** Apache's broker has stored the message, but not as safely as configured. */
@@ -106,19 +105,19 @@ export class Producer {
   constructor(route: Route, buffer: SendBuffer) {
     this.#route = route
     this.#buffer = buffer
-    this.#timeoutMs = route.servers.options.sendTimeoutMs ?? DEFAULT_TIMEOUT_MS
+    this.#timeoutMs = route.servers.timeoutMs
   }
 
   /** Throws if the message is not accepted. */
   send(message: Encoded, options: SendOptions, origin: Origin): Promise<Stored> {
     const { producerGroup, isOfMany = false } = origin
-    const { orderKey, id, queue, signal, delayMs, priority } = options
+    const { orderKey, id, queue, signal, delayMs, deliverAt, priority } = options
     const failure = this.#failedKeys.get(orderKey)
     if (failure !== undefined) throw afterFailure(failure, false)
     if (signal?.aborted) throw aborted(signal)
     this.#buffer.reserve(sizeOf(message))
     return new Promise((resolve, reject) => {
-      const isDelayed = !!delayMs
+      const isDelayed = !!delayMs || deliverAt !== undefined
       // Brokers ignore the delay, priority and transaction of a message in a batch.
       const isAlone = isDelayed || (priority ?? producerGroup ?? id) !== undefined
       const deadlineMs = performance.now() + this.#timeoutMs

@@ -2,7 +2,6 @@
  * The broker groups of a topic, as the name servers know them. Invariants: one query is in flight
  * at a time, and a failed one keeps the last route.
  */
-import { performance } from 'node:perf_hooks'
 import {
   isReadable,
   isWriteable,
@@ -14,7 +13,7 @@ import {
 } from '@ringledger/protocol'
 import { MessagingError } from './api.ts'
 import type { Connection, Request } from './connection.ts'
-import { asError, isTransient, rejection } from './errors.ts'
+import { asError, rejection } from './errors.ts'
 import type { Servers } from './servers.ts'
 
 export interface BrokerGroup {
@@ -61,20 +60,24 @@ export class Route {
   }
 
   /** For a request that may be repeated. */
-  async call(brokerName: string, request: Request, timeoutMs: number): Promise<RemotingCommand> {
-    const untilMs = performance.now() + timeoutMs
-    for (let failures = 1; ; failures++) {
-      try {
-        const connection = await this.leaderOf(brokerName)
-        const response = await connection.request(request, untilMs - performance.now())
-        if (response.code === 0) return response
-        throw rejection(brokerName, response)
-      } catch (thrown) {
-        const error = asError(thrown)
-        if (!isTransient(error) || performance.now() >= untilMs) throw error
-        await this.recover(failures, error)
-      }
+  call(brokerName: string, request: Request, timeoutMs?: number): Promise<RemotingCommand> {
+    const attempt = async (leftMs: number): Promise<RemotingCommand> => {
+      const response = await (await this.leaderOf(brokerName)).request(request, leftMs)
+      if (response.code === 0) return response
+      throw rejection(brokerName, response)
     }
+    return this.servers.retrying(attempt, timeoutMs, (...failed) => this.recover(...failed))
+  }
+
+  /** Calls the broker groups that have the topic now. Fails if one fails, after all have ended. */
+  async callEach(request: Request): Promise<RemotingCommand[]> {
+    await this.servers.retrying(async () => {
+      await this.refresh()
+      if (this.failure !== undefined && this.groups.size === 0) throw this.failure
+    })
+    const calls = [...this.groups.keys()].map((name) => this.call(name, request))
+    await Promise.allSettled(calls)
+    return await Promise.all(calls)
   }
 
   async #ask(): Promise<void> {

@@ -9,8 +9,9 @@ import { clearTimeout, setTimeout } from 'node:timers'
 import { type RemotingCommand, RequestCode } from '@ringledger/protocol'
 import { type ClientOptions, MessagingError } from './api.ts'
 import { Connection, type ConnectionOwner, type Request } from './connection.ts'
-import { asError } from './errors.ts'
+import { asError, isTransient } from './errors.ts'
 
+const DEFAULT_TIMEOUT_MS = 10_000
 const FIRST_BACKOFF_MS = 10
 const MAX_BACKOFF_MS = 500
 /** A pause is at most about 30% of the outage so far. */
@@ -37,6 +38,29 @@ export class Servers implements ConnectionOwner {
     this.options = options
     this.nameServers = nameServers
     this.#nameServerAt = Math.floor(Math.random() * nameServers.length)
+  }
+
+  /** Of a send, and of each other request that the application awaits. */
+  get timeoutMs(): number {
+    return this.options.sendTimeoutMs ?? DEFAULT_TIMEOUT_MS
+  }
+
+  /** Repeats `attempt` after transient errors. It gets the time that is left. */
+  async retrying<Result>(
+    attempt: (leftMs: number) => Promise<Result>,
+    timeoutMs: number = this.timeoutMs,
+    recover = (failures: number, _error: MessagingError): Promise<void> => this.backOff(failures),
+  ): Promise<Result> {
+    const untilMs = performance.now() + timeoutMs
+    for (let failures = 1; ; failures++) {
+      try {
+        return await attempt(untilMs - performance.now())
+      } catch (thrown) {
+        const error = asError(thrown)
+        if (!isTransient(error) || performance.now() >= untilMs) throw error
+        await recover(failures, error)
+      }
+    }
   }
 
   probe(): Request {

@@ -3,6 +3,7 @@
  */
 
 export * from './admin/blocked-keys.ts'
+export type * from './admin/cancellation.ts'
 export * from './admin/durations.ts'
 export type {
   Expiry,

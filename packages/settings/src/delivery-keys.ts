@@ -43,7 +43,7 @@ export class DeliverySchema {
   readonly timerMaxDelaySec: Setting<number> = integerSetting({
     doc: 'Maximum delay of a timer message.',
     unit: 's',
-    defaultValue: 259_200,
+    defaultValue: 400 * 86_400,
     min: 1,
     max: 2_147_483_647,
     takesNearest: true,
@@ -51,7 +51,7 @@ export class DeliverySchema {
   })
   readonly recallMessageEnable: Setting<boolean> = booleanSetting({
     doc: 'Allow producers to recall a timer message before its delivery time.',
-    defaultValue: false,
+    defaultValue: true,
     isLive: true,
   })
   readonly enableLmq: Setting<boolean> = booleanSetting({

@@ -134,7 +134,7 @@ export const CASES: Readonly<Record<string, Case>> = {
   'send of another type than its topic': sending({ messageType: Type.FIFO, messageGroup: 'g' }),
   'send delayed by an hour': delayed(DAY_MS / 24),
   'send delayed by 2 days': delayed(2 * DAY_MS),
-  'send delayed by a year': delayed(365 * DAY_MS),
+  'send delayed by 2 years': delayed(730 * DAY_MS),
   'recall with a malformed handle': recall('no handle'),
   'end of no transaction': (side) => endTransaction(side, { transactionId: '' }),
   'end of an unknown transaction': (side) => endTransaction(side, { transactionId: 'unknown' }),

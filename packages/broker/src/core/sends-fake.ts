@@ -45,7 +45,7 @@ const ROUTED: readonly (readonly [string, string])[][] = [
   [['DELAY', '18']],
   [['TIMER_DELAY_SEC', '7']],
   [['TIMER_DELAY_MS', '1']],
-  [['TIMER_DELAY_MS', '259200000']],
+  [['TIMER_DELAY_MS', '34560000000']],
   [['TIMER_DELIVER_MS', '1795407240000']],
   [['TIMER_DELIVER_MS', '1795407299123']],
   [
@@ -66,7 +66,7 @@ const ODD_VALUES = [
   '+2',
   '03',
   '19',
-  '259200001',
+  '34560000001',
   '1795407239000',
   'TRUE',
   'false',

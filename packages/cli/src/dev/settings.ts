@@ -15,7 +15,6 @@ const DEFAULTS: Readonly<Record<string, string>> = {
   enablePropertyFilter: 'true',
   enableLmq: 'true',
   enableMultiDispatch: 'true',
-  recallMessageEnable: 'true',
   grpcKeepClientEndpoints: 'true',
   threads: 'folded',
   metricsExporterType: 'DISABLE',

@@ -204,11 +204,11 @@ test('Java gets a CRC32 where that has no leading zero', async (t) => {
 
 test('what is over a limit or malformed has the status code of RocketMQ', async (t) => {
   const { b, app } = setUp(t)
-  const inAYear = b.broker.clock.wallMs() + 365 * 86_400_000
+  const tooFarMs = b.broker.clock.wallMs() + 401 * 86_400_000
   const sql = { filterExpression: { type: FilterType.SQL, expression: 'a >' } }
   const cases = {
     MESSAGE_BODY_TOO_LARGE: () => app.trySend('x'.repeat(b.broker.settings.maxMessageSize + 1)),
-    ILLEGAL_DELIVERY_TIME: () => app.trySend('m', { deliveryTimestamp: inAYear }),
+    ILLEGAL_DELIVERY_TIME: () => app.trySend('m', { deliveryTimestamp: tooFarMs }),
     MESSAGE_PROPERTIES_TOO_LARGE: () => app.trySend('m', { keys: ['k'.repeat(33_000)] }),
     ILLEGAL_LITE_TOPIC: () => app.trySend('m', { liteTopic: 'a b' }),
     ILLEGAL_FILTER_EXPRESSION: () => app.poll(sql),

@@ -19,8 +19,9 @@ export function* messagesWithKey(
   key: string,
   property: string = PropertyName.UNIQ_KEY,
   sinceMs = 0,
+  maxCount: number = MAX_SAME_KEY,
 ): Generator<StoredMessage, undefined> {
-  for (const found of context.store.findByKey(topic, key, MAX_SAME_KEY, sinceMs)) {
+  for (const found of context.store.findByKey(topic, key, maxCount, sinceMs)) {
     const bytes = found.read()
     if (bytes === undefined) continue
     const message = decodeMessage(bytes, 0)

@@ -1,6 +1,7 @@
 /** The store lookups with which `Deduplicator` finds previously sent messages. */
 import { PropertyName, type StoredMessage, SystemTopic } from '@ringledger/protocol'
 import { messagesWithKey } from '@ringledger/store'
+import { doneOffsetOfMark } from '@ringledger/store/state'
 import type { DeduplicatorDependencies, MessageKey } from './deduplicator.ts'
 import { appendFailure } from './put-message.ts'
 import { isDiscarded } from './real-queue.ts'
@@ -30,6 +31,8 @@ export function sentMessages(
         // The oldest, so that every response names the same offset when batches overlap.
         let oldest: StoredMessage | undefined
         for (const message of messagesWithKey(context, storedTopic, key)) {
+          // The older ones are cancelled, and may be sent again, or delivered, and found below.
+          if (isEffectiveRecall(message, `${topic}+${key}`)) break
           const realTopic = message.properties.get(PropertyName.REAL_TOPIC)
           const isWaiting = realTopic === topic && !isDiscarded(message, context)
           if ((storedTopic === topic || isWaiting) && repeats(message)) oldest = message
@@ -40,4 +43,13 @@ export function sentMessages(
     },
     rejection: () => appendFailure('BUSY'),
   }
+}
+
+/** Whether it has cancelled a timer message with this `<topic>+<unique key>`. */
+export function isEffectiveRecall(message: StoredMessage, name: string): boolean {
+  return (
+    message.topic === SystemTopic.TIMER &&
+    message.properties.get(PropertyName.TIMER_DEL_UNIQKEY) === name &&
+    doneOffsetOfMark(message.preparedTransactionOffset) >= 0
+  )
 }

@@ -4,8 +4,6 @@ import { type RemotingCommand, RequestCode } from '@ringledger/protocol'
 import type { TestBroker } from '../../broker-agent-fake.ts'
 import { delivered, leader, send, stored, TIMER_TOPIC } from './timer-world-fake.ts'
 
-const ON = { recallMessageEnable: true }
-
 function sentWithHandle(broker: TestBroker, body: string, delaySec: number): string {
   const response = send(broker, body, { TIMER_DELAY_SEC: delaySec })
   assert.equal(response?.code, 0)
@@ -21,7 +19,7 @@ function recall(broker: TestBroker, handle: string, topic?: string): RemotingCom
 }
 
 test('a recalled message is never delivered, others are, also by the next leader', (t) => {
-  const broker = leader(t, ON)
+  const broker = leader(t)
   const handles = ['a', 'b', 'c', 'd'].map((body) => sentWithHandle(broker, body, 100))
   const response = recall(broker, handles[1] ?? '')
   assert.deepEqual([response?.code, response?.ext.msgId], [0, 'U-b'])
@@ -38,9 +36,9 @@ test('a recalled message is never delivered, others are, also by the next leader
 })
 
 test('a recall that cannot be done is rejected as by RocketMQ', (t) => {
-  const off = leader(t)
+  const off = leader(t, { recallMessageEnable: false })
   assert.equal(recall(off, sentWithHandle(off, 'a', 100))?.code, 16)
-  const broker = leader(t, ON)
+  const broker = leader(t)
   const handle = sentWithHandle(broker, 'a', 100)
   const changed = (find: string, put: string): string =>
     Buffer.from(Buffer.from(handle, 'base64url').toString().replace(find, put)).toString(
@@ -62,7 +60,7 @@ test('a recall that cannot be done is rejected as by RocketMQ', (t) => {
 })
 
 test('a message with an unknown unique key is recalled with success, as by RocketMQ', (t) => {
-  const broker = leader(t, ON)
+  const broker = leader(t)
   const handle = sentWithHandle(broker, 'a', 100)
   const other = Buffer.from(handle, 'base64url').toString().replace('U-a', 'U-z')
   assert.equal(recall(broker, Buffer.from(other).toString('base64url'))?.code, 0)
@@ -71,7 +69,7 @@ test('a message with an unknown unique key is recalled with success, as by Rocke
 })
 
 test('a recall fails if a clock that was ahead has delivered its message early', (t) => {
-  const broker = leader(t, ON)
+  const broker = leader(t)
   const early = sentWithHandle(broker, 'early', 100)
   const recalled = sentWithHandle(broker, 'recalled', 100)
   assert.equal(recall(broker, recalled)?.code, 0)
@@ -87,7 +85,7 @@ test('a recall fails if a clock that was ahead has delivered its message early',
 })
 
 test('a message that was sent twice is recalled twice', (t) => {
-  const broker = leader(t, ON)
+  const broker = leader(t)
   sentWithHandle(broker, 'a', 100)
   assert.equal(recall(broker, sentWithHandle(broker, 'a', 100))?.code, 0)
   broker.advance(200_000)
@@ -107,7 +105,7 @@ test('a message with TIMER_DEL_UNIQKEY recalls another one', (t) => {
 })
 
 test('a message is not delivered while its recall is being written, but after that failed', (t) => {
-  const broker = leader(t, ON)
+  const broker = leader(t)
   const first = sentWithHandle(broker, 'first', 10)
   const second = sentWithHandle(broker, 'second', 10)
   broker.port.autoCommit = false
@@ -131,7 +129,7 @@ test('a message is not delivered while its recall is being written, but after th
 })
 
 test('a recall that is rejected leaves the message as it was', (t) => {
-  const broker = leader(t, ON)
+  const broker = leader(t)
   const handle = sentWithHandle(broker, 'a', 5)
   const request = recallRequest(handle)
   const ext = { ...request.ext, producerGroup: 'g'.repeat(40_000) }
@@ -189,7 +187,7 @@ function slowDownDisk({ port }: TestBroker): () => void {
 }
 
 test('a recall finds an acknowledged message that the leader has not synced yet', (t) => {
-  const broker = leader(t, ON)
+  const broker = leader(t)
   const sync = slowDownDisk(broker)
   const opaque = broker.post(recallRequest(sentWithHandle(broker, 'a', 100)))
   broker.run()
@@ -201,7 +199,7 @@ test('a recall finds an acknowledged message that the leader has not synced yet'
 })
 
 test('a recall fails if its message is delivered while it waits for the key index', (t) => {
-  const broker = leader(t, ON)
+  const broker = leader(t)
   const handle = sentWithHandle(broker, 'a', 10)
   const sync = slowDownDisk(broker)
   sentWithHandle(broker, 'b', 100)
@@ -215,7 +213,7 @@ test('a recall fails if its message is delivered while it waits for the key inde
 })
 
 test('a drain waits for a recall that waits for the disk', (t) => {
-  const broker = leader(t, ON)
+  const broker = leader(t)
   const handle = sentWithHandle(broker, 'a', 100)
   broker.makeCold()
   broker.disk.isPaused = true
@@ -227,4 +225,52 @@ test('a drain waits for a recall that waits for the disk', (t) => {
   broker.disk.isPaused = false
   broker.run()
   assert.deepEqual([broker.responseFor(opaque)?.code, broker.port.drained], [0, [7]])
+})
+
+function cancel(broker: TestBroker, uniqKey: string, topic = 'T'): string | undefined {
+  const response = broker.request({ code: RequestCode.RECALL_MESSAGE, ext: { topic, uniqKey } })
+  return response?.ext.outcome ?? response?.remark
+}
+
+test('a recall by id says what has become of the newest message, however often it is asked', (t) => {
+  const broker = leader(t)
+  const twice = () => [cancel(broker, 'U-a'), cancel(broker, 'U-a')]
+  assert.deepEqual(twice(), ['not-found', 'not-found'])
+  for (let round = 1; round <= 40; round++) {
+    send(broker, 'a', { TIMER_DELAY_SEC: 100 })
+    assert.deepEqual(twice(), ['cancelled', 'cancelled'])
+    send(broker, 'a', round % 2 ? { TIMER_DELAY_SEC: 100 } : { TIMER_DELIVER_MS: 1 })
+    broker.advance(100_000)
+    assert.deepEqual(twice(), ['delivered', 'delivered'])
+    assert.equal(delivered(broker).length, round)
+  }
+  assert.match(cancel(broker, 'U-a\u0002DELAY\u00011') ?? '', /contains a separator/)
+})
+
+test('a recall by id of a message whose delivery is in flight says that it was delivered', (t) => {
+  const broker = leader(t)
+  send(broker, 'a', { TIMER_DELAY_SEC: 1 })
+  broker.port.autoCommit = false
+  broker.advance(1_000)
+  const ext = { topic: 'T', uniqKey: 'U-a' }
+  const opaque = broker.post({ code: RequestCode.RECALL_MESSAGE, ext })
+  broker.run()
+  broker.port.commit()
+  broker.run()
+  assert.equal(broker.responseFor(opaque)?.ext.outcome, 'delivered')
+})
+
+test('the same id in another topic hides no message, or else the recall is rejected', (t) => {
+  const broker = leader(t)
+  const crowd = (count: number) => {
+    for (let n = 0; n < count; n++) send(broker, 'a', { TIMER_DELAY_SEC: 100 }, 'Other')
+  }
+  send(broker, 'a', { TIMER_DELAY_SEC: 100 })
+  crowd(100)
+  assert.equal(cancel(broker, 'U-a'), 'cancelled')
+  send(broker, 'a', { TIMER_DELAY_SEC: 100 })
+  crowd(1_024)
+  assert.match(cancel(broker, 'U-a') ?? '', /1024 or more timer messages have this id/)
+  broker.advance(100_000)
+  assert.deepEqual([delivered(broker), stored(broker, 'Other').length], [['a'], 1_124])
 })

@@ -1,9 +1,11 @@
 /**
  * Recall of a timer message before it is due: by RECALL_MESSAGE (370), or by a message with
- * TIMER_DEL_UNIQKEY. Codes, remarks and stored messages match RocketMQ's.
+ * TIMER_DEL_UNIQKEY. Codes, remarks and stored messages match RocketMQ's. A recall by id, without
+ * a handle, is RingLedger's extension.
  */
 import type { ErrorCode } from '@ringledger/base'
 import {
+  type Cancellation,
   PropertyName,
   RequestCode,
   ResponseCode,
@@ -21,15 +23,21 @@ import {
 import type { Handler, Needs, ProducingContext } from '../context.ts'
 import { timerTombstoneMessage } from './timer-copy.ts'
 import { type RecallHandle, readRecallHandle, routeTimer } from './timer-message.ts'
-import { DELIVERED } from './timer-recalls.ts'
+import { CROWDED, DELIVERED, MAX_SEARCHED, type OnRecallDone } from './timer-recalls.ts'
 
 const RECALL_TAG = '_RECALL_TAG_'
+/** A stored recall needs a time ahead. This one is within every `timerMaxDelaySec`. */
+const AHEAD_MS = 1_000
 
 export interface Recall {
   readonly topic: string
   readonly handle: string
   readonly producerGroup: string
 }
+
+type RecallContext = Needs<
+  'clock' | 'connections' | 'port' | 'recalls' | 'role' | 'settings' | 'storeHost' | 'topics'
+>
 
 export type OnRecalled = (failure: RequestError | undefined, messageId: string) => void
 
@@ -38,12 +46,17 @@ const handleRecall: Handler = ({ ext, ticket }, context) => {
   const fail = (error: unknown): Response => ({ ...failureResponse(context, error), ext: region })
   try {
     const topic = requireExt(ext, 'topic')
-    const handle = requireExt(ext, 'recallHandle')
-    const wanted = { topic, handle, producerGroup: ext.producerGroup ?? '' }
-    recall(wanted, ticket.connectionId, context, (failure, msgId) => {
-      const done = { code: ResponseCode.SUCCESS, ext: { ...region, msgId } }
+    const { producerGroup = '', uniqKey } = ext
+    const respond = (failure: RequestError | undefined, fields: Record<string, string>): void => {
+      const done = { code: ResponseCode.SUCCESS, ext: { ...region, ...fields } }
       context.respond(ticket, failure === undefined ? done : fail(failure))
-    })
+    }
+    if (uniqKey)
+      recallById({ topic, producerGroup }, uniqKey, ticket.connectionId, context, respond)
+    else {
+      const wanted = { topic, handle: requireExt(ext, 'recallHandle'), producerGroup }
+      recall(wanted, ticket.connectionId, context, (failure, msgId) => respond(failure, { msgId }))
+    }
     return undefined
   } catch (error) {
     return fail(error)
@@ -54,16 +67,35 @@ const handleRecall: Handler = ({ ext, ticket }, context) => {
 export function recall(
   wanted: Recall,
   connectionId: number,
-  context: Needs<
-    'clock' | 'connections' | 'port' | 'recalls' | 'role' | 'settings' | 'storeHost' | 'topics'
-  >,
+  context: RecallContext,
   onDone: OnRecalled,
 ): void {
   const handle = checkedHandle(wanted, context)
   const message = recallMessage(wanted, connectionId, handle, context)
-  routeTimer(message, context)
   cancelTimer(context, message, connectionId, (result) => {
     onDone(result.ok ? undefined : recallFailure(result.code), handle.uniqueKey)
+  })
+}
+
+/** A message that is not pending is no failure here, but an outcome. @throws RequestError */
+function recallById(
+  wanted: Omit<Recall, 'handle'>,
+  uniqueKey: string,
+  connectionId: number,
+  context: RecallContext,
+  onDone: (failure: RequestError | undefined, fields: Record<keyof Cancellation, string>) => void,
+): void {
+  const { topic } = wanted
+  checkRecall(topic, context)
+  if (uniqueKey.includes('\u0001') || uniqueKey.includes('\u0002')) {
+    throw rejected(ResponseCode.ILLEGAL_OPERATION, 'uniqKey contains a separator of properties')
+  }
+  const timeMs = context.clock.wallMs() + AHEAD_MS
+  const message = recallMessage(wanted, connectionId, { topic, uniqueKey, timeMs }, context)
+  cancelTimer(context, message, connectionId, (result, earlier) => {
+    const failure = result.ok || result.code === DELIVERED ? undefined : recallFailure(result.code)
+    const outcome = earlier?.outcome ?? (result.ok ? 'cancelled' : 'delivered')
+    onDone(failure, { outcome, outcomeMs: String(earlier?.outcomeMs ?? context.clock.wallMs()) })
   })
 }
 
@@ -75,7 +107,7 @@ export function cancelTimer(
   context: Needs<'connections' | 'port' | 'recalls' | 'settings' | 'storeHost' | 'topics'>,
   message: OutgoingMessage,
   connectionId: number,
-  onDone: (result: AppendResult) => void,
+  onDone: OnRecallDone,
 ): void {
   // Rejects an oversized message before anything waits for it.
   encodeOutgoing(context, message)
@@ -91,9 +123,9 @@ export function cancelTimer(
         'record',
       )
     },
-    onDone: (result) => {
+    onDone: (result, earlier) => {
       context.connections.countLookup(connectionId, -1)
-      onDone(result)
+      onDone(result, earlier)
     },
   })
 }
@@ -112,11 +144,7 @@ export function discardTimer(context: ProducingContext, queueOffset: number): bo
   return true
 }
 
-function checkedHandle(
-  { topic, handle: text }: Recall,
-  context: Needs<'clock' | 'role' | 'settings' | 'topics'>,
-): RecallHandle {
-  const { settings, role, topics, clock } = context
+function checkRecall(topic: string, { settings, role, topics }: RecallContext): void {
   if (!settings.recallMessageEnable) {
     throw rejected(ResponseCode.NO_PERMISSION, 'operation is forbidden')
   }
@@ -125,6 +153,11 @@ function checkedHandle(
   if (topics.get(topic) === undefined) {
     throw rejected(ResponseCode.TOPIC_NOT_EXIST, `the topic[${topic}] not exist`)
   }
+}
+
+function checkedHandle({ topic, handle: text }: Recall, context: RecallContext): RecallHandle {
+  const { settings, clock } = context
+  checkRecall(topic, context)
   const handle = readRecallHandle(text)
   if (handle === undefined) {
     throw new RequestError(ResponseCode.ILLEGAL_OPERATION, 'recall handle is invalid')
@@ -141,6 +174,10 @@ function checkedHandle(
 }
 
 function recallFailure(code: ErrorCode): RequestError {
+  if (code === CROWDED) {
+    const reason = `${MAX_SEARCHED} or more timer messages have this id; give each topic its own ids`
+    return rejected(ResponseCode.ILLEGAL_OPERATION, reason)
+  }
   return code === DELIVERED
     ? rejected(ResponseCode.ILLEGAL_OPERATION, 'timestamp invalid')
     : appendFailure(code)
@@ -151,12 +188,13 @@ function rejected(code: number, reason: string): RequestError {
 }
 
 function recallMessage(
-  { producerGroup }: Recall,
+  { producerGroup }: Pick<Recall, 'producerGroup'>,
   connectionId: number,
-  handle: RecallHandle,
-  { clock, connections }: Needs<'clock' | 'connections'>,
+  handle: Omit<RecallHandle, 'brokerName'>,
+  context: RecallContext,
 ): OutgoingMessage {
-  return {
+  const { clock, connections } = context
+  const message: OutgoingMessage = {
     topic: handle.topic,
     queueId: 0,
     body: Buffer.from('0'),
@@ -173,6 +211,8 @@ function recallMessage(
     bornHost: connections.hostOf(connectionId),
     reconsumeTimes: 0,
   }
+  routeTimer(message, context)
+  return message
 }
 
 export const RECALL_HANDLERS: ReadonlyMap<number, Handler> = new Map<number, Handler>([

@@ -52,11 +52,11 @@ test('a delay may be given in seconds or ms, and a time that has passed means no
 
 test('a time too far away or no number is rejected with the code of RocketMQ', (t) => {
   const broker = leader(t)
-  const tooFar = send(broker, 'far', { TIMER_DELAY_SEC: 3 * 86_400 + 1 })
+  const tooFar = send(broker, 'far', { TIMER_DELAY_SEC: 400 * 86_400 + 1 })
   assert.equal(tooFar?.code, 13)
-  assert.match(tooFar?.remark ?? '', /should not be bigger than the max delay 259200000ms/)
+  assert.match(tooFar?.remark ?? '', /should not be bigger than the max delay 34560000000ms/)
   assert.equal(send(broker, 'word', { TIMER_DELIVER_MS: 'soon' })?.code, 13)
-  assert.equal(send(broker, 'last', { TIMER_DELAY_SEC: 3 * 86_400 })?.code, 0)
+  assert.equal(send(broker, 'last', { TIMER_DELAY_SEC: 400 * 86_400 })?.code, 0)
   const without = leader(t, { timerWheelEnable: false })
   const rejected = send(without, 'off', { TIMER_DELAY_SEC: 1 })
   assert.deepEqual(

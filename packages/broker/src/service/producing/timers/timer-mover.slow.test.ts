@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { DiskLevel, seededRandom } from '@ringledger/base'
+import { RequestCode } from '@ringledger/protocol'
 import type { TestBroker } from '../../broker-agent-fake.ts'
 import {
   commit,
@@ -206,6 +207,39 @@ for (const [name, ratios, usedRatio, isMoved] of [
     assertIdleAndDelivered(broker, bodies)
   })
 }
+
+test('by default a timer waits a year, is moved often, and keeps its id meanwhile', (t) => {
+  const broker = leader(t, { mappedFileSizeCommitLog: SEGMENT_BYTES })
+  const topic = { topic: 'T', readQueueNums: '2', writeQueueNums: '2', perm: '6' }
+  const ext = { ...topic, topicFilterType: 'SINGLE_TAG', attributes: '+store.once=true' }
+  assert.equal(broker.request({ code: RequestCode.UPDATE_AND_CREATE_TOPIC, ext })?.code, 0)
+  const dueMs = broker.clock.wallMs() + 366 * 24 * HOUR_MS
+  const schedule = (body: string) =>
+    assert.equal(send(broker, body, { TIMER_DELIVER_MS: dueMs })?.code, 0)
+  const cancel = (body: string) =>
+    broker.request({ code: RequestCode.RECALL_MESSAGE, ext: { topic: 'T', uniqKey: `U-${body}` } })
+      ?.ext.outcome
+  for (const body of ['kept', 'cancelled', 'renewed']) schedule(body)
+  broker.usedRatios = { log: 0.8, rest: 0.1 }
+  for (let month = 1; month <= 12; month++) {
+    const { endPosition } = broker.port
+    const first = Math.floor(endPosition / SEGMENT_BYTES)
+    writeSegments(broker, Array(first + 4).fill(0))
+    broker.clock.jump(30 * 24 * HOUR_MS)
+    settle(broker, 10)
+    assert.ok(broker.store.logFirstPosition >= endPosition, `the log of month ${month} is deleted`)
+    broker.follow(2 * month)
+    broker.lead(2 * month + 1)
+    assert.equal(cancel('renewed'), 'cancelled')
+    for (const body of ['kept', 'renewed', 'renewed']) schedule(body)
+  }
+  assert.equal(cancel('cancelled'), 'cancelled')
+  broker.clock.jump(dueMs - broker.clock.wallMs() - 10_000)
+  broker.advance(9_999)
+  assert.deepEqual(delivered(broker), [])
+  broker.advance(1)
+  assert.deepEqual(delivered(broker).sort(), ['kept', 'renewed'])
+})
 
 test('a full disk is freed although its oldest segment has messages that are due', (t) => {
   const broker = leader(t, EXPIRING)

@@ -4,29 +4,42 @@
  */
 
 import { assert } from '@ringledger/base'
-import { PropertyName, type StoredMessage, SystemTopic } from '@ringledger/protocol'
+import {
+  type Cancellation,
+  PropertyName,
+  type StoredMessage,
+  SystemTopic,
+} from '@ringledger/protocol'
 import { messagesWithKey, orWhenCorrupt, PENDING, type ReadWait } from '@ringledger/store'
-import { carriedMarkOf, doneOffsetOfMark, isWaitingMark, timerMark } from '@ringledger/store/state'
+import { carriedMarkOf, isWaitingMark, timerMark } from '@ringledger/store/state'
 import { OffsetMap } from '../../../shared/collections/offset-map.ts'
 import type { AppendResult } from '../../../shared/core-port-api.ts'
 import type { BrokerService } from '../../common/context/broker-service.ts'
 import { Join } from '../../common/context/join.ts'
 import type { StoreView } from '../../common/context/store-view.ts'
+import { isEffectiveRecall } from '../../common/messages/sent-messages.ts'
 
 /** Recalls that wait for dispatch to reach the log's end at their arrival. */
 const MAX_WAITING = 10_000
 
 /** The message was delivered before the recall could take effect. */
 export const DELIVERED = 'BAD_REQUEST'
+/** The timer topic has too many messages with this unique key, for whatever topics, to search. */
+export const CROWDED = 'TOO_LARGE'
+export const MAX_SEARCHED = 1_024
+/** A recall ends all older messages, so a search stops after so many that are not pending. */
+const MAX_ENDED = 64
 
 type OnDone = (result: AppendResult) => void
+/** `earlier`: no message was pending, and this is why. */
+export type OnRecallDone = (result: AppendResult, earlier?: Cancellation) => void
 
 export interface Recall {
   /** `<topic>+<unique key>` of the message to recall. */
   readonly name: string
   /** Stores the recall with this mark. False: rejected for now, and `onDone` is not called. */
   write(mark: number, onDone: OnDone): boolean
-  readonly onDone: OnDone
+  readonly onDone: OnRecallDone
 }
 
 /** The two parts of a recall's name. */
@@ -146,19 +159,26 @@ export class TimerRecalls implements BrokerService {
   }
 
   /** Whether all that `#write` reads is in memory. */
-  #preload(recall: Recall): boolean {
+  #preload({ name }: Recall): boolean {
     const { reads, timers } = this.#store
-    const read = (): boolean =>
-      this.#find(recall.name).every((offset) => timers.isDone(offset)) && this.#wasDelivered(recall)
-    return reads.attempt(this.#readWait, () => orWhenCorrupt(false, read)) !== PENDING
+    const read = (): void => {
+      const own = this.#find(name) ?? []
+      if (waitingIn(own).every((offset) => timers.isDone(offset))) this.#lastOutcome(name, own)
+    }
+    return reads.attempt(this.#readWait, () => orWhenCorrupt(undefined, read)) !== PENDING
   }
 
   #write(recall: Recall): void {
     const { timers, dispatchedPosition } = this.#store
-    const meant = orWhenCorrupt(undefined, () => this.#find(recall.name))
-    const released = meant?.flatMap((queueOffset) => this.#released.get(queueOffset) ?? []) ?? []
-    if (meant === undefined || released.some(({ isDelivered }) => isDelivered)) {
-      recall.onDone({ ok: false, code: meant === undefined ? 'CORRUPT' : DELIVERED })
+    const own = orWhenCorrupt(undefined, () => this.#find(recall.name) ?? CROWDED)
+    if (!Array.isArray(own)) {
+      recall.onDone({ ok: false, code: own ?? 'CORRUPT' })
+      return
+    }
+    const meant = waitingIn(own)
+    const released = meant.flatMap((queueOffset) => this.#released.get(queueOffset) ?? [])
+    if (released.some(({ isDelivered }) => isDelivered)) {
+      recall.onDone({ ok: false, code: DELIVERED })
       return
     }
     if (released.some(({ position }) => position > dispatchedPosition)) {
@@ -169,20 +189,16 @@ export class TimerRecalls implements BrokerService {
     const found = meant.filter((queueOffset) => !timers.isDone(queueOffset))
     if (found.some((queueOffset) => this.#inFlight.has(queueOffset))) {
       this.#blocked.push({ recall, targets: found })
-      return
-    }
-    // The time in the handle does not rule this out: a leader whose clock was ahead delivers early.
-    const isLate = found.length === 0 && orWhenCorrupt(true, () => this.#wasDelivered(recall))
-    if (isLate) {
-      recall.onDone({ ok: false, code: DELIVERED })
-      return
-    }
-    const targets = found.length > 0 ? found : [-1]
+    } else if (found.length === 0) this.#writeUnmatched(recall, own)
+    else this.#cancel(recall, found)
+  }
+
+  #cancel(recall: Recall, targets: readonly number[]): void {
     let outcome: AppendResult | undefined
     const writes = new Join(targets.length, () => recall.onDone(outcome as AppendResult))
     for (const target of targets) {
       const finish: OnDone = (result) => {
-        if (result.ok && target >= 0) this.#store.timers.add(target)
+        if (result.ok) this.#store.timers.add(target)
         this.release(target)
         if (outcome === undefined || !result.ok) outcome = result
         writes.done()
@@ -192,27 +208,59 @@ export class TimerRecalls implements BrokerService {
     }
   }
 
-  /** Queue offsets of the matching timer messages, done or not. */
-  #find(name: string): number[] {
-    const { topic, key } = recallTargetOf(name)
-    const isMeant = ({ preparedTransactionOffset, properties }: StoredMessage): boolean =>
-      isWaitingMark(preparedTransactionOffset) &&
-      properties.get(PropertyName.REAL_TOPIC) === topic &&
-      carriedMarkOf(properties) === 0
-    return this.#withKey(SystemTopic.TIMER, key)
-      .filter(isMeant)
-      .map(({ queueOffset }) => queueOffset)
+  /** The write proves that no other leader has a pending message. */
+  #writeUnmatched(recall: Recall, own: readonly StoredMessage[]): void {
+    const earlier = orWhenCorrupt(undefined, () => this.#lastOutcome(recall.name, own))
+    // The time in a handle does not rule out a delivery: a leader whose clock was ahead was early.
+    const finish: OnDone = (result) => {
+      const isLate = result.ok && earlier?.outcome === 'delivered'
+      recall.onDone(isLate ? { ok: false, code: DELIVERED } : result, earlier)
+    }
+    if (earlier === undefined) finish({ ok: false, code: 'CORRUPT' })
+    else if (!recall.write(timerMark(false, -1), finish)) finish({ ok: false, code: 'BUSY' })
   }
 
-  /** A delivered copy carries the mark of the timer message that it ends. */
-  #wasDelivered({ name }: Recall): boolean {
+  /** The topic's timer messages and recalls with the key, newest first. Undefined: too many. */
+  #find(name: string): StoredMessage[] | undefined {
     const { topic, key } = recallTargetOf(name)
-    return this.#withKey(topic, key).some(
-      ({ preparedTransactionOffset }) => doneOffsetOfMark(preparedTransactionOffset) >= 0,
-    )
+    const [store, property] = [this.#store, PropertyName.UNIQ_KEY]
+    const own: StoredMessage[] = []
+    let [searched, ended] = [0, 0]
+    for (const one of messagesWithKey(
+      { store },
+      SystemTopic.TIMER,
+      key,
+      property,
+      0,
+      MAX_SEARCHED,
+    )) {
+      searched += 1
+      if (one.properties.get(PropertyName.REAL_TOPIC) !== topic) continue
+      own.push(one)
+      const isPending = isTimer(one) && !store.timers.isDone(one.queueOffset)
+      if (!isPending && ++ended === MAX_ENDED) return own
+    }
+    return searched < MAX_SEARCHED ? own : undefined
   }
 
-  #withKey(topic: string, uniqueKey: string): StoredMessage[] {
-    return [...messagesWithKey({ store: this.#store }, topic, uniqueKey)]
+  /** An id can be used again, so the later of its last delivery and its last recall decides. */
+  #lastOutcome(name: string, own: readonly StoredMessage[]): Cancellation {
+    const { topic, key } = recallTargetOf(name)
+    const [delivered] = messagesWithKey({ store: this.#store }, topic, key)
+    const recalled = own.find((message) => isEffectiveRecall(message, name))
+    if (recalled && recalled.physicalOffset > (delivered?.physicalOffset ?? -1)) {
+      return { outcome: 'cancelled', outcomeMs: recalled.storeTimestampMs }
+    }
+    if (delivered === undefined) return { outcome: 'not-found', outcomeMs: 0 }
+    return { outcome: 'delivered', outcomeMs: delivered.storeTimestampMs }
   }
+}
+
+function isTimer({ preparedTransactionOffset, properties }: StoredMessage): boolean {
+  return isWaitingMark(preparedTransactionOffset) && carriedMarkOf(properties) === 0
+}
+
+/** The queue offsets of the timer messages, done or not. */
+function waitingIn(messages: readonly StoredMessage[]): number[] {
+  return messages.filter(isTimer).map(({ queueOffset }) => queueOffset)
 }
