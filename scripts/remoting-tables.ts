@@ -51,7 +51,7 @@ const NOTES: ReadonlyMap<number, string> = new Map<number, string>([
     'transfers leadership to a follower; on the leader, or with `forward=true` on any replica',
   ],
   [RequestCode.CONTROLLER_GET_METADATA_INFO, 'on the leader, which names itself as the controller'],
-  [RequestCode.RECALL_MESSAGE, '16 `NO_PERMISSION` unless `recallMessageEnable=true`'],
+  [RequestCode.RECALL_MESSAGE, '16 `NO_PERMISSION` with `recallMessageEnable=false`'],
   [RequestCode.QUERY_HELD_MESSAGES, 'timer, delayed and half messages by key'],
   [RequestCode.SETTLE_ROUTES, 'defers rebalancing during `spread` and `drain`'],
   [

@@ -4,6 +4,8 @@
 
 export * from './admin/blocked-keys.ts'
 export type * from './admin/cancellation.ts'
+export * from './admin/config-updates.ts'
+export * from './admin/dead-letters.ts'
 export * from './admin/durations.ts'
 export type {
   Expiry,

@@ -7,11 +7,11 @@ import {
   isRetryTopic,
   isWriteable,
   type QueueData,
+  type TopicSettings,
 } from '@ringledger/protocol'
 import { formatTime } from '../client/time.ts'
 import { compare } from '../queries/queries.ts'
 import type { TopicOfConsumerGroup } from '../queries/topic-consumer-groups.ts'
-import type { TopicSettings } from '../queries/topic-settings.ts'
 import type { QueueStatus } from '../queries/topic-stats.ts'
 import type { Format } from './format.ts'
 import { doubleText, fieldsText, line, prettyJson } from './java-text.ts'

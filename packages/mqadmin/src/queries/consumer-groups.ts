@@ -365,8 +365,3 @@ export function versionText(version: number): string {
   const known = Object.entries(RocketMqVersion).find(([, ordinal]) => ordinal === version)
   return known?.[0] ?? versionName(version) ?? String(version)
 }
-
-/** `setConsumeMode` sets such an attribute. A broker accepts it only in a copy, without a sign. */
-export function isRequestMode(attribute: string): boolean {
-  return attribute.startsWith('message.request.mode.')
-}

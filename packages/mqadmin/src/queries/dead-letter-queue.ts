@@ -1,31 +1,22 @@
-/**
- * Walks through the pending dead letters of a consumer group on all broker groups, in batches.
- * Invariant: a walk covers only the offsets that existed at its start, so it ends even if resent
- * messages fail again.
- */
+/** The pending dead letters of a consumer group on all broker groups, as tools show them. */
 
 import { pushAll } from '@ringledger/base'
 import {
-  asJsonObject,
-  isRetryTopic,
+  type CallLeader,
+  changeLetters,
+  type LetterRange,
+  letterBatches,
+  letterOriginOf,
+  type PendingQueue,
   PropertyName,
-  parseJsonBody,
+  pendingQueuesIn,
   RequestCode,
-  retryTopicOf,
 } from '@ringledger/protocol'
 import type { Admin } from '../client/admin.ts'
 import { AdminError, UsageError } from '../client/errors.ts'
 import { Leaders, NoLeaderError } from './at-leader.ts'
 import { type MessageFacts, readMessages } from './messages.ts'
 import { clusterBrokers, missingBrokers } from './queries.ts'
-
-/** Offsets in one queue of a dead-letter topic; `to` is excluded. */
-export interface LetterRange {
-  readonly broker: string
-  readonly queueId: number
-  readonly from: number
-  readonly to: number
-}
 
 export interface DeadLetter extends MessageFacts {
   readonly broker: string
@@ -63,12 +54,13 @@ export class DeadLetterQueue {
   /** Known after `pending`: `outOfOrder` or `impossible`, if a broker group says so. */
   resending: string | undefined
   readonly #admin: Admin
-  readonly #leaders: Leaders
+  readonly #call: CallLeader
   readonly #group: string
 
   constructor(admin: Admin, group: string) {
     this.#admin = admin
-    this.#leaders = new Leaders(admin)
+    const leaders = new Leaders(admin)
+    this.#call = (broker, request) => leaders.invoke(broker, request)
     this.#group = group
   }
 
@@ -79,7 +71,7 @@ export class DeadLetterQueue {
     let silent = 0
     const ask = async (broker: string): Promise<(LetterRange & PendingQueue)[]> => {
       try {
-        const { body, ext } = await this.#leaders.invoke(broker, request)
+        const { body, ext } = await this.#call(broker, request)
         this.resending ??= ext.resending
         return pendingQueuesIn(body).map((queue) => ({ ...queue, broker }))
       } catch (error) {
@@ -131,21 +123,13 @@ export class DeadLetterQueue {
   }
 
   async *batches(ranges: readonly LetterRange[]): AsyncGenerator<LetterBatch> {
-    const rest = [...ranges]
-    for (let range = rest.shift(); range !== undefined; range = rest.shift()) {
-      const { broker, queueId, from, to } = range
-      const { ext, body } = await this.#leaders.invoke(broker, {
-        code: RequestCode.GET_DEAD_LETTERS,
-        ext: { group: this.#group, queueId, fromOffset: from, toOffset: to },
-      })
-      const next = Number(ext.nextOffset)
-      if (next > from && next < to) rest.unshift({ ...range, from: next })
-      else if (next !== to) throw new AdminError(`${broker} sent an invalid offset: ${next}`)
+    for await (const { broker, body, rest } of letterBatches(this.#call, this.#group, ranges)) {
       const letters = readMessages(body).map((message) => {
-        const reason = message.properties[PropertyName.FAILURE_REASON]
-        return { ...message, broker, originTopic: originOf(message, this.#group), reason }
+        const { properties } = message
+        const originTopic = letterOriginOf(properties[PropertyName.RETRY_TOPIC], this.#group)
+        return { ...message, broker, originTopic, reason: properties[PropertyName.FAILURE_REASON] }
       })
-      yield { letters, rest: [...rest] }
+      yield { letters, rest }
     }
   }
 
@@ -154,56 +138,14 @@ export class DeadLetterQueue {
    * were still pending, like `discard`.
    */
   resend(letters: readonly DeadLetter[], consumeMode?: string): Promise<number> {
-    const ext = consumeMode === undefined ? {} : { consumeMode }
-    return this.#change(RequestCode.RESEND_DEAD_LETTERS, letters, ext)
+    const fields = { group: this.#group, consumeMode }
+    return changeLetters(this.#call, RequestCode.RESEND_DEAD_LETTERS, fields, letters)
   }
 
   discard(letters: readonly DeadLetter[]): Promise<number> {
-    return this.#change(RequestCode.DISCARD_DEAD_LETTERS, letters, {})
+    const fields = { group: this.#group }
+    return changeLetters(this.#call, RequestCode.DISCARD_DEAD_LETTERS, fields, letters)
   }
-
-  async #change(code: number, letters: readonly DeadLetter[], ext: object): Promise<number> {
-    let left = letters
-    let changed = 0
-    while (left[0] !== undefined) {
-      const { broker, queueId } = left[0]
-      const ranges = left.map(({ queueOffset }) => [queueOffset, queueOffset + 1])
-      const response = await this.#leaders.invoke(broker, {
-        code,
-        ext: { group: this.#group, queueId, ...ext },
-        body: Buffer.from(JSON.stringify({ ranges })),
-      })
-      const { count, nextOffset } = asJsonObject(parseJsonBody(response.body), 'the response')
-      changed += Number(count)
-      left = left.filter(({ queueOffset }) => queueOffset >= Number(nextOffset))
-    }
-    return changed
-  }
-}
-
-interface PendingQueue extends Omit<LetterRange, 'broker'> {
-  readonly count: number
-}
-
-/** Reads a response to GET_DEAD_LETTERS without a queue id. */
-export function pendingQueuesIn(body: Buffer): PendingQueue[] {
-  const { queues } = asJsonObject(parseJsonBody(body), 'the dead letters')
-  return (Array.isArray(queues) ? queues : []).map((value) => {
-    const { queueId, fromOffset, toOffset, count } = asJsonObject(value, 'a queue')
-    return {
-      queueId: Number(queueId),
-      from: Number(fromOffset),
-      to: Number(toOffset),
-      count: Number(count),
-    }
-  })
-}
-
-/** A popped message may name its retry topic, `%RETRY%group_topic` or `%RETRY%group+topic`. */
-function originOf({ properties }: MessageFacts, group: string): string | undefined {
-  const topic = properties[PropertyName.RETRY_TOPIC]
-  if (topic === undefined || !isRetryTopic(topic)) return topic
-  return topic.slice(retryTopicOf(group).length + 1) || topic
 }
 
 export function matches(letter: DeadLetter, filter: LetterFilter): boolean {

@@ -5,17 +5,15 @@
 import { shellWord } from '@ringledger/base'
 import {
   asJsonObject,
-  booleanMember,
   isReadable,
   isWriteable,
-  type JsonObject,
-  numberMember,
-  optionalTextMember,
   parseJsonBody,
   type RemotingCommand,
   RequestCode,
   ResponseCode,
-  SystemTopic,
+  type TopicSettings,
+  topicSettingsIn,
+  topicUpdate,
 } from '@ringledger/protocol'
 import type { Admin } from '../client/admin.ts'
 import { RejectedError } from '../client/errors.ts'
@@ -24,24 +22,6 @@ import { progressAt } from './consumer-groups.ts'
 import { findRoute } from './queries.ts'
 import { consumerGroupsOfTopic } from './topic-consumer-groups.ts'
 import { topicStatsAt } from './topic-stats.ts'
-
-export interface TopicSettings {
-  readonly readQueueNums: number
-  readonly writeQueueNums: number
-  readonly perm: number
-  readonly topicFilterType: string
-  readonly topicSysFlag: number
-  readonly order: boolean
-}
-
-export const NEW_TOPIC: TopicSettings = {
-  readQueueNums: 8,
-  writeQueueNums: 8,
-  perm: 6,
-  topicFilterType: 'SINGLE_TAG',
-  topicSysFlag: 0,
-  order: false,
-}
 
 /** Undefined if the broker does not have the topic. */
 export async function topicSettingsAt(
@@ -56,31 +36,22 @@ export async function topicSettingsAt(
       accept: [ResponseCode.TOPIC_NOT_EXIST, ResponseCode.REQUEST_CODE_NOT_SUPPORTED],
     })
     if (code === ResponseCode.TOPIC_NOT_EXIST) return undefined
-    if (code === ResponseCode.SUCCESS) return settingsIn(asJsonObject(parseJsonBody(body), topic))
+    if (code === ResponseCode.SUCCESS)
+      return topicSettingsIn(asJsonObject(parseJsonBody(body), topic))
     // RocketMQ 4 can only list all topics.
     const all = await admin.invokeBroker(address, { code: RequestCode.GET_ALL_TOPIC_CONFIG })
     const { topicConfigTable } = asJsonObject(parseJsonBody(all.body), 'the response')
     const table = asJsonObject(topicConfigTable, 'topicConfigTable')
-    return Object.hasOwn(table, topic) ? settingsIn(asJsonObject(table[topic], topic)) : undefined
+    return Object.hasOwn(table, topic)
+      ? topicSettingsIn(asJsonObject(table[topic], topic))
+      : undefined
   } catch (error) {
     if (!(error instanceof RejectedError)) throw error
     // A user may be allowed to change a topic but not to read it. The route has most settings.
     const route = await findRoute(admin, topic)
     const own = route?.brokers.find(({ addresses }) => [...addresses.values()].includes(address))
     const queues = route?.queues.find(({ brokerName }) => brokerName === own?.name)
-    return queues && settingsIn({ ...queues })
-  }
-}
-
-/** Reads the fields as a broker does. @throws LedgerError BAD_REQUEST for an unusable value */
-export function settingsIn(config: JsonObject): TopicSettings {
-  return {
-    readQueueNums: numberMember(config, 'readQueueNums', NEW_TOPIC.readQueueNums),
-    writeQueueNums: numberMember(config, 'writeQueueNums', NEW_TOPIC.writeQueueNums),
-    perm: numberMember(config, 'perm', NEW_TOPIC.perm),
-    topicFilterType: optionalTextMember(config, 'topicFilterType') ?? NEW_TOPIC.topicFilterType,
-    topicSysFlag: numberMember(config, 'topicSysFlag', NEW_TOPIC.topicSysFlag),
-    order: booleanMember(config, 'order', NEW_TOPIC.order),
+    return queues && topicSettingsIn({ ...queues })
   }
 }
 
@@ -93,12 +64,8 @@ export async function putTopicSettings(
   attributes = '',
   precondition: Precondition = {},
 ): Promise<RemotingCommand> {
-  const defaultTopic = SystemTopic.AUTO_CREATE_TOPIC_KEY
-  const ext = { topic, defaultTopic, ...settings, attributes, force: false }
-  return await admin.invokeBroker(address, {
-    code: RequestCode.UPDATE_AND_CREATE_TOPIC,
-    ext: { ...ext, ...preconditionFields(precondition) },
-  })
+  const request = topicUpdate(topic, settings, attributes, preconditionFields(precondition))
+  return await admin.invokeBroker(address, request)
 }
 
 /**

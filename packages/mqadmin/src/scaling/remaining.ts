@@ -10,6 +10,7 @@ import {
   isSystemGroup,
   LIGHT_TOPIC_PREFIX,
   parseJsonBody,
+  pendingQueuesIn,
   RequestCode,
   retryTopicOf,
 } from '@ringledger/protocol'
@@ -23,7 +24,6 @@ import {
   consumerGroupProgress,
   totalDiff,
 } from '../queries/consumer-groups.ts'
-import { pendingQueuesIn } from '../queries/dead-letter-queue.ts'
 import { downBrokerGroups } from '../queries/known-brokers.ts'
 import {
   type Broker,

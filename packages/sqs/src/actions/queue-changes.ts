@@ -94,9 +94,8 @@ async function write(queue: Queue, change: attributes.Change, caller: Caller, se
     const seconds = changed ?? (topic ? undefined : firstPeriodOf(hosts, services))
     const retention = seconds === undefined ? '' : retentionText(seconds, part, services)
     const { topicName: _, ...kept } = topic ?? { ...NEW_TOPIC, topicName: '' }
-    const ext = { ...kept, topic: queue.topic, attributes: retention }
     const isNeeded = topic === undefined ? added.includes(part) : retention !== ''
-    return isNeeded && { code: RequestCode.UPDATE_AND_CREATE_TOPIC, ext }
+    return isNeeded && protocol.topicUpdate(queue.topic, kept, retention)
   })
   // A broker that knew only a part of the route would map keys to other queues than the rest.
   const isRouted = async (): Promise<void> => {

@@ -12,6 +12,7 @@ import {
   memberOf,
   parseLenientJson,
   RequestCode,
+  topicSettingsIn,
 } from '@ringledger/protocol'
 import type { Admin } from '../../client/admin.ts'
 import { changeEach } from '../../client/change.ts'
@@ -26,7 +27,6 @@ import {
 } from '../../queries/loss-warning.ts'
 import { leadersOf } from '../../queries/queries.ts'
 import {
-  settingsIn,
   strandingWarnings,
   topicSettingsAt,
   warningSections,
@@ -87,7 +87,7 @@ async function completeTopic(admin: Admin, address: string, given: JsonObject): 
   const entry = completed(given, before)
   return {
     entry,
-    warnings: await strandingWarnings(admin, address, topic, before, settingsIn(entry)),
+    warnings: await strandingWarnings(admin, address, topic, before, topicSettingsIn(entry)),
   }
 }
 

@@ -2,16 +2,16 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import {
-  asJsonObject,
   defaultSubscriptionGroupConfig,
+  inheritedAttributes,
   jsonBody,
   MESSAGE_MODEL,
   NEW_GROUP_FIELD,
-  parseJsonBody,
   parseLenientJson,
   RequestCode,
   ResponseCode,
   type SubscriptionGroupConfig,
+  storedGroupIn,
 } from '@ringledger/protocol'
 import type { Admin } from '../../client/admin.ts'
 import { changeBrokers, changeEach } from '../../client/change.ts'
@@ -28,7 +28,7 @@ import { parseTime } from '../../client/time.ts'
 import { columns } from '../../client/view.ts'
 import { skippedIn, skippedView } from '../../queries/accounting.ts'
 import { warningLines } from '../../queries/acl-view.ts'
-import { isRequestMode, settingsSection } from '../../queries/consumer-groups.ts'
+import { settingsSection } from '../../queries/consumer-groups.ts'
 import { clusterBrokers, leaderOf, leadersOf, routeOf } from '../../queries/queries.ts'
 import { queueEntries } from '../../queries/queue-keys.ts'
 import { DROP_RETRIES, retriesAfterReset } from './reset-retries.ts'
@@ -110,7 +110,9 @@ export const updateSubGroup: AdminCommand<GroupOptions> = {
       const { current } = found[at]!
       written[address] = {
         ...changed(current ?? template, options),
-        ...(!current && { attributes: inherited(template.attributes, options.attributes) }),
+        ...(!current && {
+          attributes: inheritedAttributes(template.attributes, options.attributes),
+        }),
       }
       return admin.invokeBroker(address, {
         code: RequestCode.UPDATE_AND_CREATE_SUBSCRIPTIONGROUP,
@@ -184,28 +186,12 @@ async function storedConfig(
   address: string,
   group: string,
 ): Promise<SubscriptionGroupConfig | undefined> {
-  const defaults = defaultSubscriptionGroupConfig(group)
   const response = await admin.invokeBroker(address, {
     code: RequestCode.GET_SUBSCRIPTIONGROUP_CONFIG,
     ext: { group },
     accept: [ResponseCode.SUBSCRIPTION_GROUP_NOT_EXIST, ResponseCode.REQUEST_CODE_NOT_SUPPORTED],
   })
-  const isNew = response.ext[NEW_GROUP_FIELD] === 'true'
-  if (response.code !== ResponseCode.SUCCESS || isNew) return undefined
-  return { ...defaults, ...asJsonObject(parseJsonBody(response.body), 'the consumer group') }
-}
-
-/** The attribute changes that create a copy of `template` to which `changes` are applied. */
-function inherited(
-  template: Readonly<Record<string, string>> = {},
-  changes: Readonly<Record<string, string>> = {},
-): Record<string, string> {
-  const all = { ...changes }
-  for (const [name, value] of Object.entries(template)) {
-    if (`-${name}` in all) delete all[`-${name}`]
-    else all[isRequestMode(name) ? name : `+${name}`] ??= value
-  }
-  return all
+  return storedGroupIn(response, group)
 }
 
 function changed(config: SubscriptionGroupConfig, options: GroupOptions): SubscriptionGroupConfig {

@@ -1,7 +1,13 @@
 /** deleteSubGroup and skipAccumulatedMessage: delete a consumer group, or skip its backlog. */
 
 import { pushAll } from '@ringledger/base'
-import { dlqTopicOf, RequestCode, ResponseCode, retryTopicOf } from '@ringledger/protocol'
+import {
+  dlqTopicOf,
+  pendingQueuesIn,
+  RequestCode,
+  ResponseCode,
+  retryTopicOf,
+} from '@ringledger/protocol'
 import type { Admin } from '../../client/admin.ts'
 import { changeBrokers, changeEach, changeInSteps, type OnDone } from '../../client/change.ts'
 import { type AdminCommand, ON_BROKERS, OPTION, trueOrFalse } from '../../client/command.ts'
@@ -15,7 +21,6 @@ import {
   skippedView,
   totalsOf,
 } from '../../queries/accounting.ts'
-import { pendingQueuesIn } from '../../queries/dead-letter-queue.ts'
 import {
   announceLosses,
   deletionWarnings,

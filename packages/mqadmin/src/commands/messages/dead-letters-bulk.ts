@@ -2,7 +2,9 @@
  * deadLetterList, resendDeadLetters and discardDeadLetters: the pending dead letters of a consumer
  * group, selected by a filter. An interrupted command can be run again.
  */
+
 import { pushAll, shellWord } from '@ringledger/base'
+import type { LetterRange } from '@ringledger/protocol'
 import { IncompleteChangeError } from '../../client/change.ts'
 import { type AdminCommand, count, type OptionSpec, oneOf } from '../../client/command.ts'
 import { AdminError, ExitCode, isTemporary } from '../../client/errors.ts'
@@ -13,7 +15,6 @@ import {
   type DeadLetter,
   DeadLetterQueue,
   type LetterFilter,
-  type LetterRange,
   matches,
   parseRanges,
   rangesText,

@@ -2,7 +2,13 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import { pushAll } from '@ringledger/base'
-import { RequestCode, ResponseCode, TopicSysFlag } from '@ringledger/protocol'
+import {
+  NEW_TOPIC,
+  RequestCode,
+  ResponseCode,
+  type TopicSettings,
+  TopicSysFlag,
+} from '@ringledger/protocol'
 import type { Admin } from '../../client/admin.ts'
 import {
   changeBrokers,
@@ -39,10 +45,8 @@ import { pendingOf, pendingSections } from '../../queries/pending-messages.ts'
 import { clusterBrokers, leaderOf, leadersOf } from '../../queries/queries.ts'
 import { ORDER_NAMESPACE } from '../../queries/server-settings.ts'
 import {
-  NEW_TOPIC,
   putTopicSettings,
   strandingWarnings,
-  type TopicSettings,
   topicSettingsAt,
   warningSections,
 } from '../../queries/topic-settings.ts'

@@ -7,10 +7,10 @@ import { shellWord } from '@ringledger/base'
 import {
   defaultSubscriptionGroupConfig,
   HISTORY_RETENTION,
+  isRequestMode,
   parseRetention,
 } from '@ringledger/protocol'
 import { numberText } from '../../client/text.ts'
-import { isRequestMode } from '../../queries/consumer-groups.ts'
 import { isServed } from '../../scaling/copy-settings.ts'
 import type { Attributes } from '../../scaling/user-quotas.ts'
 import type { ClusterFacts, Fields, Finding, Metadata } from '../facts/facts.ts'
