@@ -8,8 +8,7 @@ function capacityText({ capacity, unit }: Limit): string {
 
 export function limitsDoc(): string {
   const rows = Object.entries<Limit>(LIMITS).map(([name, limit]) => {
-    const remedy = limit.remedy.replace(/mqadmin .*?(?=[,.;] |$)/g, '`$&`')
-    return `| \`${name}\` | ${limit.what} | ${capacityText(limit)} | ${limit.effect} | ${remedy} |`
+    return `| \`${name}\` | ${limit.what} | ${capacityText(limit)} | ${limit.effect} |`
   })
   return `# Capacity limits
 
@@ -20,8 +19,8 @@ All clients of a server share these capacities. From ${LIMIT_WARNING_RATIO * 100
 metrics \`ringledger_limit_used\` and \`ringledger_limit_capacity\`, whose label \`limit\` has the
 name. Name servers export no metrics, so only \`doctor\` shows their limits.
 
-| Name | Limit on | Capacity | At the limit | Remedy |
-|---|---|---|---|---|
+| Name | Limit on | Capacity | At the limit |
+|---|---|---|---|
 ${rows.join('\n')}
 
 Queues of requests in flight are bounded too. A full one responds with \`SYSTEM_BUSY\`, empties by

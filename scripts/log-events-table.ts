@@ -2,9 +2,9 @@
 import { LOG_EVENTS } from '../packages/base/src/log/events.ts'
 
 export function logEventsDoc(): string {
-  const rows = Object.entries(LOG_EVENTS).map(
-    ([code, { level, meaning }]) => `| \`${code}\` | ${level} | ${meaning} |`,
-  )
+  const rows = Object.entries(LOG_EVENTS)
+    .filter(([, { level }]) => level === 'warn' || level === 'error')
+    .map(([code, { level, meaning }]) => `| \`${code}\` | ${level} | ${meaning} |`)
   return `# Log events
 
 <!-- Generated from packages/base/src/log/events.ts by npm run docs. -->
