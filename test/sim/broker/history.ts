@@ -180,8 +180,8 @@ export class History {
   ): boolean {
     // Every exemption for a deleted message rests on these two, which need a setting.
     // docs/concepts/overview.md: "expired segments are deleted, consumed or not"
-    // docs/guarantees.md: "Above 85% the oldest messages are deleted, even if they are neither
-    // expired nor consumed"
+    // docs/operate/full-disk.md: "the oldest segments are deleted, even if they are neither expired
+    // nor consumed"
     return position < below
   }
 
