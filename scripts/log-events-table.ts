@@ -1,10 +1,14 @@
 /** The text of docs/reference/log-events.md, from the catalogue of log events. */
 import { LOG_EVENTS } from '../packages/base/src/log/events.ts'
 
-export function logEventsDoc(): string {
+function tableOf(wanted: 'error' | 'warn'): string {
   const rows = Object.entries(LOG_EVENTS)
-    .filter(([, { level }]) => level === 'warn' || level === 'error')
-    .map(([code, { level, meaning }]) => `| \`${code}\` | ${level} | ${meaning} |`)
+    .filter(([, { level }]) => level === wanted)
+    .map(([code, { meaning }]) => `| \`${code}\` | ${meaning} |`)
+  return `| Code | Meaning and remedy |\n|---|---|\n${rows.join('\n')}`
+}
+
+export function logEventsDoc(): string {
   return `# Log events
 
 <!-- Generated from packages/base/src/log/events.ts by npm run docs. -->
@@ -12,8 +16,12 @@ export function logEventsDoc(): string {
 Every warning and error has one of these codes in its field \`code\`. Codes are stable across
 releases; texts are not. See docs/operate/logs.md for levels, formats and alerting.
 
-| Code | Level | Meaning and remedy |
-|---|---|---|
-${rows.join('\n')}
+## Errors
+
+${tableOf('error')}
+
+## Warnings
+
+${tableOf('warn')}
 `
 }
