@@ -246,8 +246,10 @@ export class Operator {
         beside: { cluster, name: 'Second' },
       })
       this.brokerGroups.push(second)
-      if (front === 'local relay') this.localRelay = await startLocalRelay(cluster)
-      else await startRelay(cluster, '-b', second.name, '--listen', second.groupAddress)
+      // The brokers' certificates are self-signed, and are renewed.
+      const tls = 'tls.client.authServer=false'
+      if (front === 'local relay') this.localRelay = await startLocalRelay(cluster, tls)
+      else await startRelay(cluster, '-b', second.name, '--listen', second.groupAddress, tls)
     }
     const { accessKey, secretKey } = this.application
     await this.cluster.createTopic('Old', 1, this.admin)

@@ -34,7 +34,7 @@ export const scenario: Scenario = {
       async (cluster) => {
         const count = context.quick ? 50 : numberParameter(context, 'clients')
         const clients: RemotingClient[] = []
-        await startRelay(cluster)
+        await startRelay(cluster, 'tls.client.authServer=false')
         try {
           await join(cluster, clients, 1)
           const alone = await measure(cluster, clients, context)

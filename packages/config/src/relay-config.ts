@@ -6,7 +6,7 @@ import type { ConfigRemarks } from '@ringledger/base'
 import type { TlsClientSettings } from '@ringledger/network'
 import type { RelayTls } from '@ringledger/relay'
 import { formatRemarks, readConfigSource, reject } from './source.ts'
-import { isTlsKey, readTlsSettings, warnOfMissingCa } from './tls/tls-config.ts'
+import { isTlsKey, lacksCa, readTlsSettings, warnOfMissingCa } from './tls/tls-config.ts'
 
 export interface RelayConfig {
   readonly tls: RelayTls
@@ -15,11 +15,15 @@ export interface RelayConfig {
   readonly warnings: readonly string[]
 }
 
-/** @throws LedgerError BAD_CONFIG naming every problem with file and line. */
+/**
+ * `isLocal`: it has a name server port, at which TLS must end.
+ * @throws LedgerError BAD_CONFIG naming every problem with file and line
+ */
 export function loadRelayConfig(
   path: string | undefined,
   overrides: Readonly<Record<string, string>>,
   variables: Readonly<Record<string, string | undefined>>,
+  isLocal: boolean,
 ): RelayConfig {
   const source = readConfigSource(path, overrides)
   const remarks: ConfigRemarks = { problems: [...source.problems], warnings: [] }
@@ -37,13 +41,13 @@ export function loadRelayConfig(
   // A client with TLS gets TLS to the broker, whatever the name servers need.
   const withTls = [...entries, { key: 'tls.enable', value: 'true', line: 0 }]
   const given = readTlsSettings(withTls, variables, unreported)
-  // Without any TLS setting, its clients have accepted a generated certificate, as gRPC clients do
-  // by default, and the brokers have such certificates too.
-  const isConfigured =
-    asked !== undefined || !given.server.selfSigned || given.client?.trustCertPath !== ''
-  const defaults = { 'tls.client.authServer': isConfigured }
+  // gRPC clients use TLS by default, and brokers then have generated certificates. Without any TLS
+  // setting, the relay could not verify those, so it leaves the handshake to the client.
+  const isConfigured = asked !== undefined || !given.server.selfSigned || !lacksCa(given.client)
+  const defaults = isConfigured || isLocal ? {} : { 'tls.server.mode': 'disabled' as const }
   const { server, client } = readTlsSettings(withTls, variables, remarks, defaults)
-  if (asked !== undefined || server.mode !== 'disabled') warnOfMissingCa(client, remarks)
+  const endsTls = isConfigured && server.mode !== 'disabled'
+  if (asked !== undefined || endsTls) warnOfMissingCa(client, remarks)
   if (remarks.problems.length > 0) reject(source, remarks.problems)
   return {
     tls: { server, client: client as TlsClientSettings },

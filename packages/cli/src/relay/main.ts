@@ -55,7 +55,7 @@ async function start(options: RelayOptions, overrides: Record<string, string>): 
   const local = localEndpointOf(options)
   const endpoints = local === undefined ? brokerGroupsOf(options) : []
   const addresses = nameServersOf(options)
-  const config = loadRelayConfig(options.configFile, overrides, process.env)
+  const config = loadRelayConfig(options.configFile, overrides, process.env, local !== undefined)
   const logger = await openLog()
   const log = sinkOf(logger)
   sayRelease(logger)
@@ -107,7 +107,8 @@ async function start(options: RelayOptions, overrides: Record<string, string>): 
   }
   closeOnSignals({ close }, logger, () => options.stopDelay)
   registerServer()
-  log('info', describeTls(config.tls.server))
+  const { server } = config.tls
+  log('info', server.mode === 'disabled' ? 'TLS: passed through' : describeTls(server))
   announce('listening')
   if (local !== undefined) void nameServers.reached.then(canServe.resolve)
   void canServe.promise.then(() => announce('serving'))

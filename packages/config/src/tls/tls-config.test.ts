@@ -81,22 +81,28 @@ test('less protection than the settings ask for is rejected', (t) => {
   assert.match(read(`${files}tls.test.mode.enable=true`).warnings[0]!.message, /is ignored/)
 })
 
-test('a relay verifies the brokers, unless it has no TLS setting at all', (t) => {
+test('a relay verifies the brokers, and passes TLS through without any TLS setting', (t) => {
   const { certPath, keyPath } = filesIn(t)
-  const verifies = (keys) => loadRelayConfig(undefined, keys, {}).tls.client.verifiesServer
-  assert.equal(verifies({}), false)
-  assert.equal(verifies({ 'tls.enable': 'true', 'tls.client.authServer': 'false' }), false)
+  const load = (keys, isLocal = false) => loadRelayConfig(undefined, keys, {}, isLocal)
+  const effect = (keys, isLocal = false) => {
+    const { server, client } = load(keys, isLocal).tls
+    if (server.mode === 'disabled') return 'passes through'
+    return client.verifiesServer ? 'verifies' : 'accepts any'
+  }
+  assert.equal(effect({}), 'passes through')
+  assert.equal(effect({}, true), 'verifies')
+  assert.equal(effect({ 'tls.client.authServer': 'false' }), 'accepts any')
   for (const keys of [
     { 'tls.enable': 'true' },
     { 'tls.server.mode': 'enforcing' },
-    { 'tls.client.authServer': 'true' },
+    { 'tls.server.mode': 'permissive' },
     { 'tls.client.trustCertPath': certPath },
     { 'tls.server.certPath': certPath, 'tls.server.keyPath': keyPath },
   ]) {
-    assert.equal(verifies(keys), true, JSON.stringify(keys))
+    assert.equal(effect(keys), 'verifies', JSON.stringify(keys))
   }
-  assert.deepEqual(loadRelayConfig(undefined, {}, {}).warnings, [])
-  const { warnings } = loadRelayConfig(undefined, { 'tls.enable': 'true' }, {})
+  assert.deepEqual([load({}).warnings, load({}, true).warnings], [[], []])
+  const { warnings } = load({ 'tls.enable': 'true' })
   assert.match(warnings.join(), /tls.client.trustCertPath is not set/)
 })
 

@@ -58,12 +58,16 @@ export function readTlsSettings(
   return { server, peers, client: clientSettings(keys, remarks) }
 }
 
+export function lacksCa(client: TlsClientSettings | undefined): boolean {
+  return client?.verifiesServer === true && client.trustCertPath === ''
+}
+
 /** For a server that connects to brokers, whose addresses a public CA rarely certifies. */
 export function warnOfMissingCa(
   client: TlsClientSettings | undefined,
   remarks: ConfigRemarks,
 ): void {
-  if (!client?.verifiesServer || client.trustCertPath !== '') return
+  if (!lacksCa(client)) return
   const message =
     'tls.client.trustCertPath is not set, so other servers need a certificate for their address ' +
     'from a CA that Node.js trusts: set it, or tls.client.authServer=false for test certificates'
