@@ -1,7 +1,7 @@
-/** The replicas' secret through a rolling upgrade, a wrong file and a change of the key, under load. */
-
+/** The replicas' secret through a rolling upgrade, a wrong file, and a change of the key amid crashes. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { randomBetween, seededRandom } from '@ringledger/base'
 import { Cluster } from '../harness/cluster.ts'
 import { eventually } from '../harness/eventually.ts'
 import { runMqadmin, signedBy } from '../harness/mqadmin.ts'
@@ -12,6 +12,7 @@ import { NOTHING_WRONG } from '../load/checker.ts'
 import { Load } from '../load/load.ts'
 import { ROOT } from '../support/run-command.ts'
 
+const SEED = Number(process.env.SEED ?? Math.floor(Math.random() * 1e9))
 const SOME = 50
 const ADMIN = { accessKey: 'admin', secretKey: 'secret' }
 const OLD = JSON.stringify({ accessKey: 'node', secretKey: 'old' })
@@ -40,6 +41,8 @@ function toolsOf(cluster: Cluster) {
 test('an upgrade turns the proof on permanently, and the key changes without downtime', {
   skip: lacksRelease(),
 }, async (context) => {
+  context.diagnostic(`SEED=${SEED}`)
+  const random = seededRandom(SEED)
   const upgraded = new Set<string>()
   const checkout = (id: string): string => (upgraded.has(id) ? ROOT : releasedCheckout())
   const cluster = await Cluster.start({ nodes: 3, witnesses: ['n2'], checkout, settings: SETTINGS })
@@ -55,7 +58,7 @@ test('an upgrade turns the proof on permanently, and the key changes without dow
   })
   const { doctor, logs } = toolsOf(cluster)
   const restart = async (id: string, settings = {}): Promise<void> => {
-    await cluster.kill(id, 'SIGTERM')
+    await cluster.kill(id, random() < 0.5 ? 'SIGTERM' : 'SIGKILL')
     // The other two are a majority only if they accept each other.
     await load.more(SOME)
     reconfigure(cluster, id, settings)
@@ -99,7 +102,15 @@ test('an upgrade turns the proof on permanently, and the key changes without dow
   assert.equal((await doctor('--wait', '60')).code, 0)
 
   for (const step of [keys(OLD, NEW), keys(NEW, OLD), keys(NEW)]) {
-    for (const id of cluster.ids) await restart(id, step)
+    // As in the last step of enabling authentication, the first restart gives it its users.
+    reconfigure(cluster, 'namesrv', { ...SETTINGS, ...step })
+    await cluster.restartNameServer()
+    for (const left = [...cluster.ids]; left.length > 0;) {
+      const [id = ''] = left.splice(randomBetween(random, 0, left.length), 1)
+      await restart(id, step)
+      // A failover while the replicas' files differ.
+      if (left.length > 0 && random() < 0.4) await restart(await cluster.leader())
+    }
   }
   await load.more(SOME)
   const record = await load.end()
