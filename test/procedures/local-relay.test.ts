@@ -42,7 +42,7 @@ test('a plaintext application sends with its signature, and the port is bound to
   await assert.rejects(ask(cluster.addressOf('n0'), signed(send, ADMIN)), { code: 'CLOSED' })
 
   const { raftGroupId } = await runtimeInfo(master, ADMIN)
-  const status = await ask(master, { code: RequestCode.GET_RELAY_STATUS })
+  const status = await ask(master, signed({ code: RequestCode.GET_RELAY_STATUS }, ADMIN))
   assert.match(raftGroupId, /\w/)
   assert.equal(parseJsonBody(status.body).groupId, raftGroupId)
 })

@@ -13,6 +13,7 @@ import { Load } from '../load/load.ts'
 import { ROOT } from '../support/run-command.ts'
 
 const SEED = Number(process.env.SEED ?? Math.floor(Math.random() * 1e9))
+const random = seededRandom(SEED)
 const SOME = 50
 const ADMIN = { accessKey: 'admin', secretKey: 'secret' }
 const OLD = JSON.stringify({ accessKey: 'node', secretKey: 'old' })
@@ -38,11 +39,24 @@ function toolsOf(cluster: Cluster) {
   return { doctor, logs }
 }
 
+async function changeKey(cluster: Cluster, restart): Promise<void> {
+  for (const step of [keys(OLD, NEW), keys(NEW, OLD), keys(NEW)]) {
+    // As in the last step of enabling authentication, the first restart gives it its users.
+    reconfigure(cluster, 'namesrv', { ...SETTINGS, ...step })
+    await cluster.restartNameServer()
+    for (const left = [...cluster.ids]; left.length > 0;) {
+      const [id = ''] = left.splice(randomBetween(random, 0, left.length), 1)
+      await restart(id, step)
+      // A failover while the replicas' files differ.
+      if (left.length > 0 && random() < 0.4) await restart(await cluster.leader())
+    }
+  }
+}
+
 test('an upgrade turns the proof on permanently, and the key changes without downtime', {
   skip: lacksRelease(),
 }, async (context) => {
   context.diagnostic(`SEED=${SEED}`)
-  const random = seededRandom(SEED)
   const upgraded = new Set<string>()
   const checkout = (id: string): string => (upgraded.has(id) ? ROOT : releasedCheckout())
   const cluster = await Cluster.start({ nodes: 3, witnesses: ['n2'], checkout, settings: SETTINGS })
@@ -101,17 +115,7 @@ test('an upgrade turns the proof on permanently, and the key changes without dow
   await cluster.restart('n1')
   assert.equal((await doctor('--wait', '60')).code, 0)
 
-  for (const step of [keys(OLD, NEW), keys(NEW, OLD), keys(NEW)]) {
-    // As in the last step of enabling authentication, the first restart gives it its users.
-    reconfigure(cluster, 'namesrv', { ...SETTINGS, ...step })
-    await cluster.restartNameServer()
-    for (const left = [...cluster.ids]; left.length > 0;) {
-      const [id = ''] = left.splice(randomBetween(random, 0, left.length), 1)
-      await restart(id, step)
-      // A failover while the replicas' files differ.
-      if (left.length > 0 && random() < 0.4) await restart(await cluster.leader())
-    }
-  }
+  await changeKey(cluster, restart)
   await load.more(SOME)
   const record = await load.end()
   const leader = cluster.addressOf(await cluster.leader())

@@ -17,7 +17,7 @@ import {
   readSettings,
   splitList,
 } from '@ringledger/base'
-import { type MetricsAccess, metricsAccessOf } from '@ringledger/network'
+import { metricsAccessOf } from '@ringledger/network'
 import type { NodeSettings } from '@ringledger/settings'
 import {
   accessOf,
@@ -31,7 +31,7 @@ import {
   withWitnesses,
 } from '@ringledger/settings'
 import { aclPathsOf } from './access/acl-paths.ts'
-import { confineBroker, loopbackNote, staysOnLoopback } from './access/anonymous.ts'
+import { confineBroker, loopbackNote, requiresUsers, staysOnLoopback } from './access/anonymous.ts'
 import { openReplicationProblem } from './access/open-replication.ts'
 import { type ConfigEnvironment, systemEnvironment } from './environment.ts'
 import { BROKER_KEYS } from './known-keys.ts'
@@ -110,9 +110,14 @@ export function readBrokerConfig(
   keys.metricsPromExporterHost ||= defaultMetricsHost(keys.bindAddress, isTypeNamed)
   const effective = formatSettings(brokerSchema, keys)
   const isPortNamed = writtenEntry(source, 'metricsPromExporterPort') !== undefined
+  const scraped = { host: keys.metricsPromExporterHost, hasUsers: requiresUsers(keys) }
   const settings = {
     ...toSettings(keys, effective, environment),
-    ...metricsOf(keys, isPortNamed, scrapeAccessOf(keys, environment)),
+    ...metricsOf(
+      keys,
+      isPortNamed,
+      metricsAccessOf(scraped, environment.variables, keys.metricsToken),
+    ),
     ...originOf(source),
     ...aclPathsOf(keys, environment, read.lines.get('aclEnable') ?? 0, remarks),
     tls,
@@ -124,15 +129,6 @@ export function readBrokerConfig(
   const shown = new Map([...effective, ...writtenTls(entries)])
   const warnings = formatRemarks(source, remarks.warnings)
   return { settings, warnings, effective: shown, note: loopbackNote(given, source) }
-}
-
-function scrapeAccessOf(keys: BrokerKeys, { variables }: ConfigEnvironment): MetricsAccess {
-  const hasUsers = keys.authenticationEnabled || keys.aclEnable
-  return metricsAccessOf(
-    { host: keys.metricsPromExporterHost, hasUsers },
-    variables,
-    keys.metricsToken,
-  )
 }
 
 /** Defaults that depend on the machine or on other keys. */

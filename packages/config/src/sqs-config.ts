@@ -12,6 +12,7 @@ export interface SqsConfig {
   readonly tls: TlsSettings
   readonly namesrvAddr: string | undefined
   readonly credentials: { readonly accessKey: string; readonly secretKey: string } | undefined
+  readonly metricsToken: string | undefined
   readonly warnings: readonly string[]
 }
 
@@ -43,6 +44,7 @@ export function loadSqsConfig(
     tls,
     namesrvAddr: writtenEntry(source, 'namesrvAddr')?.value || undefined,
     credentials: usersIn(signers.values)[0],
+    metricsToken: writtenEntry(source, 'metricsToken')?.value,
     warnings: formatRemarks(source, remarks.warnings),
   }
 }

@@ -49,6 +49,8 @@ function Page(): ComponentChild {
     addEventListener('unsigned', () => setMustSignIn(true))
     onSigned()
   }, [])
+  // The name servers are shown only once the brokers have accepted the visitor.
+  useEffect(() => void about().then(setFacts), [offersSignIn])
   const [path = '', query] = hash.replace(/^#\/?/, '').split('?')
   const [view = '', name = '', part = ''] = path.split('/')
   const current = Object.hasOwn(VIEWS, view) || view === SIGN_IN ? view : 'cluster'

@@ -39,6 +39,11 @@ export class AnonymousAccess {
     if (verdict.kind === 'rejected' || !DURING_OUTAGES.has(commandName)) throw verdict.error
   }
 
+  /** The last verdict, without waiting for one. */
+  get wasAccepted(): boolean {
+    return this.#verdict?.kind === 'accepted'
+  }
+
   async isAccepted(): Promise<boolean> {
     return (await this.#current()).kind === 'accepted'
   }

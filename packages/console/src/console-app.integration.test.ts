@@ -106,8 +106,9 @@ test("a signed-in user's requests are signed, and others must sign in", async (t
   assert.match(cookie, /HttpOnly; SameSite=Strict/)
   assert.doesNotMatch(cookie, /ann|secret/)
   const about = async () =>
-    (await get('/api/about', { cookie })).json() as Promise<{ user: string }>
+    (await get('/api/about', { cookie })).json() as Promise<{ user: string; nameServers: string[] }>
   assert.equal((await about()).user, 'ann')
+  assert.equal((await about()).nameServers.length, 1)
   const signedIn = await get('/api/commands/clusterList', { cookie })
   assert.match(await signedIn.text(), /"answers":true/)
   for (const command of ['clusterList', 'doctor']) {
@@ -144,6 +145,8 @@ test('a sign-in is offered unless the brokers accept unsigned requests, and guar
     true,
     false,
   ])
+  const shown = async ({ get }) => (await (await get('/api/about')).json()).nameServers.length
+  assert.deepEqual([await shown(withUsers), await shown(readOnly)], [0, 1])
   const request = { topic: 'orders', cursor: { 'broker-a/0': 7 } }
   assert.equal((await withUsers.post('/api/tail', request)).status, 401)
   const { cursor, errors } = await (await readOnly.post('/api/tail', request)).json()

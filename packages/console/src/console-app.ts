@@ -133,11 +133,13 @@ function addSignIn(app: Hono, settings: ConsoleSettings, { signIns, anonymous }:
   const { nameServers, isReadOnly } = settings
   app.get('/api/about', (context) => {
     const user = signIns.find(getCookie(context, COOKIE))?.accessKey
-    return context.json({ nameServers: nameServers.addresses, isReadOnly, user })
+    const { addresses } = nameServers
+    const isAdmitted = user !== undefined || anonymous.wasAccepted
+    return context.json({ nameServers: isAdmitted ? addresses : [], isReadOnly, user })
   })
   // It is apart from `about`, which must not wait for brokers that are down.
   app.get('/api/sign-in', async (context) => {
-    const isOffered = settings.credentials !== undefined || !(await anonymous.isAccepted())
+    const isOffered = !(await anonymous.isAccepted()) || settings.credentials !== undefined
     return context.json({ isOffered })
   })
   app.post('/api/sign-in', async (context) => {

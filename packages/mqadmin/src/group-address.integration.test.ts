@@ -73,6 +73,9 @@ test("doctor reports a group address that leads to another cluster's broker grou
   front.handlers.set(GET_BROKER_CONFIG, () => ({ code: ResponseCode.NO_PERMISSION }))
   front.handlers.set(RequestCode.GET_RELAY_STATUS, json({ replicas: [], groupId: 'theirs' }))
   assert.match((await doctor()).out, foreign)
+  const rejection = { code: ResponseCode.NO_PERMISSION, ext: { groupId: 'theirs' } }
+  front.handlers.set(RequestCode.GET_RELAY_STATUS, () => rejection)
+  assert.match((await doctor()).out, foreign)
 })
 
 test('doctor reports a running replica that the relay cannot use, until it can', async (t) => {

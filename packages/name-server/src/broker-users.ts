@@ -42,8 +42,11 @@ export class BrokerUsers {
     this.#pool = new ConnectionPool({ connectTimeoutMs: TIMEOUT_MS, tls })
   }
 
-  /** The response that rejects a request without a body; undefined if a user has signed it. */
-  async rejectionOf(request: RemotingCommand): Promise<Reply | undefined> {
+  /**
+   * The response that rejects a request without a body; undefined if a user has signed it, or with
+   * `passesInOutage` if the brokers cannot tell.
+   */
+  async rejectionOf(request: RemotingCommand, passesInOutage: boolean): Promise<Reply | undefined> {
     if (this.#checkCount >= MAX_CHECKS) return BUSY
     this.#checkCount += 1
     try {
@@ -51,7 +54,8 @@ export class BrokerUsers {
       await Promise.any(groups.map((addresses) => this.#askGroup(addresses, request)))
       return undefined
     } catch (error) {
-      return rejectionFor(mostTelling(error), request)
+      const verdict = mostTelling(error)
+      return passesInOutage && !verdict.isRejection ? undefined : rejectionFor(verdict, request)
     } finally {
       this.#checkCount -= 1
     }

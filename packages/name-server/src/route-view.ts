@@ -139,7 +139,10 @@ function addressTable(addresses: ReadonlyMap<number, string>): Record<string, st
  * The response to GET_BROKER_CLUSTER_INFO (106). Apache's tools look up its masters in routes,
  * so `asRouted` puts the group address in place of the leader's own.
  */
-export function clusterInfo(routes: Routes, asRouted = false): ClusterInfo {
+export function clusterInfo(
+  routes: Routes,
+  { asRouted = false, withOrigins = true }: { asRouted?: boolean; withOrigins?: boolean } = {},
+): ClusterInfo {
   const brokers: [string, BrokerData][] = []
   for (const [name, broker] of routes.brokers) {
     const groupAddress = routes.groupAddressOf(broker)
@@ -148,7 +151,7 @@ export function clusterInfo(routes: Routes, asRouted = false): ClusterInfo {
       brokers.push([name, brokerView({ ...broker, addresses }, false)])
     } else if (asRouted) brokers.push([name, brokerView(broker, false)])
     else {
-      const replicas = routes.directory.originsOf(name)
+      const replicas = withOrigins && routes.directory.originsOf(name)
       brokers.push([
         name,
         { ...brokerView(broker, false, groupAddress), ...(replicas && { replicas }) },

@@ -83,7 +83,7 @@ describe('routes', () => {
       assert.deepEqual(named({ asRegistered: true }), AS_REGISTERED)
       assert.deepEqual(clusterInfo(routes).brokerAddrTable.b?.brokerAddrs, AS_REGISTERED)
       assert.equal(clusterInfo(routes).brokerAddrTable.b?.groupAddress, 'vip:9')
-      const forApache = () => clusterInfo(routes, true).brokerAddrTable.b?.brokerAddrs
+      const forApache = () => clusterInfo(routes, { asRouted: true }).brokerAddrTable.b?.brokerAddrs
       assert.deepEqual(forApache(), { ...AS_REGISTERED, 0: 'vip:9' })
       routes.connectionClosed(0)
       assert.deepEqual(named(), { 0: 'vip:9', 2: 'b1:1', 3: 'b2:1' })

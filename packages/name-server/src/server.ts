@@ -59,7 +59,7 @@ import { type Log, silentLog } from './log.ts'
 import { isTopicName } from './names.ts'
 import { DEFAULT_ROUTE_LIMITS, type RouteLimits, Routes } from './routes.ts'
 import { SettingsStore } from './settings-store.ts'
-import { isOpenToAll, mayBeOfBrokerUser, signatureProblem } from './signatures.ts'
+import { type Audience, audienceOf, hasSignature, signatureProblem } from './signatures.ts'
 import { SupersededGroups } from './superseded-groups.ts'
 import { systemTimers, type Timers } from './timers.ts'
 import { WaitingRoutes } from './waiting-routes.ts'
@@ -257,32 +257,28 @@ class NameServer implements RunningNameServer {
       this.#sendRoute({ ...request, body: NO_BODY }, connection, receivedMs)
       return
     }
-    const problem = isOpenToAll(request)
-      ? undefined
-      : signatureProblem(request, this.#context.users)
-    if (problem !== undefined) {
-      this.#serveOtherUser(request, connection, problem, receivedMs)
-      return
+    const problem = signatureProblem(request, this.#context.users)
+    const audience = problem === undefined ? 'everybody' : audienceOf(request, this.#context.routes)
+    if (audience === 'everybody') {
+      this.#reply(request, connection, receivedMs)
+      if (request.code === RequestCode.REGISTER_BROKER) this.#waitingRoutes.onRegistered()
+      if (REGISTRATIONS.has(request.code)) this.#onRegistered?.()
+    } else if (audience !== 'owners' && hasSignature(request) && request.body.length === 0) {
+      this.#serveBrokerUser(request, connection, audience, receivedMs)
+    } else {
+      const rejection = { code: ResponseCode.NO_PERMISSION, remark: `${problem}` }
+      this.#reply(request, connection, receivedMs, rejection)
     }
-    this.#reply(request, connection, receivedMs)
-    if (request.code === RequestCode.REGISTER_BROKER) this.#waitingRoutes.onRegistered()
-    if (REGISTRATIONS.has(request.code)) this.#onRegistered?.()
   }
 
-  /** `problem` says why none of this name server's own users has signed the request. */
-  #serveOtherUser(
+  #serveBrokerUser(
     request: RemotingCommand,
     connection: Connection,
-    problem: string,
+    audience: Audience,
     receivedMs?: number,
   ): void {
-    if (!mayBeOfBrokerUser(request)) {
-      const rejection = { code: ResponseCode.NO_PERMISSION, remark: problem }
-      this.#reply(request, connection, receivedMs, rejection)
-      return
-    }
     void this.#brokerUsers
-      .rejectionOf(request)
+      .rejectionOf(request, audience === 'operators')
       .then((rejection) => {
         if (this.#connections.has(connection.id)) {
           this.#reply(request, connection, receivedMs, rejection)

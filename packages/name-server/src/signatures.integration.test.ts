@@ -18,8 +18,8 @@ const NODE = { accessKey: 'node', secretKey: 'node-secret' }
  * Clients need these before they know any broker. 322 is none of them: it keeps the route of a
  * broker alive.
  */
-const OPEN = [105, 106, 901]
-const FOR_USERS = [101, 206, 219, 224, 304, 311, 312, 313]
+const OPEN = [105, 106]
+const FOR_USERS = [101, 206, 219, 224, 304, 311, 312, 313, 901]
 const BROKER = {
   ...{ brokerName: 'b', clusterName: 'c', brokerAddr: '127.0.0.1:1', haServerAddr: '127.0.0.1:2' },
   brokerId: 0,
@@ -85,7 +85,7 @@ test("a user of the brokers may read lists, but not change or read the name serv
   const client = await withBrokers(t, (request) =>
     isSignedWith(SHOP.secretKey, request) ? VERIFIED : REJECTED,
   )
-  const ext = { cluster: 'c', namespace: 'ORDER_TOPIC_CONFIG', key: 'T' }
+  const ext = { ...BROKER, cluster: 'c', namespace: 'ORDER_TOPIC_CONFIG', key: 'T' }
   for (const code of handlers.keys().filter((code) => !OPEN.includes(code))) {
     const response = await client.request(signed({ code, ext }, SHOP))
     if (FOR_USERS.includes(code)) assert.ok([0, 22].includes(response.code), `request ${code}`)
@@ -93,12 +93,31 @@ test("a user of the brokers may read lists, but not change or read the name serv
     const forged = await client.request(signed({ code, ext }, { ...SHOP, secretKey: 'x' }))
     assert.deepEqual([forged.code, forged.body.length], [16, 0], `request ${code}`)
   }
-  for (const namespace of ['RINGLEDGER_KNOWN_BROKERS', 'RINGLEDGER_SUPERSEDED']) {
-    assert.notEqual((await client.request({ code: 219, ext: { namespace } })).code, 16)
-  }
+  const claims = { namespace: 'RINGLEDGER_SUPERSEDED', key: 'former-id' }
+  assert.equal((await client.request({ code: 101, ext: claims })).code, 22)
+  assert.equal((await client.request({ code: 219, ext: claims })).code, 16)
   const limits = { code: 106, ext: { withLimits: 'true' } }
   assert.equal((await client.request(limits)).ext.limits, undefined)
   assert.ok((await client.request(signed(limits, NODE))).ext.limits)
+})
+
+test('sites and the records of brokers need a signature, which passes in an outage', async (t) => {
+  let verdict = REJECTED
+  const client = await withBrokers(t, () => verdict)
+  const atSite = { ...BROKER, brokerId: 2, siteName: 'west', groupId: 'id' }
+  await client.request(signed({ code: 103, ext: atSite }, NODE))
+  const table = { code: 106, language: 'OTHER' }
+  const records = { code: 219, ext: { namespace: 'RINGLEDGER_KNOWN_BROKERS' } }
+  const shown = async (request) => {
+    const { code, body } = await client.request(request)
+    return code === 0 ? body.includes('west') : code
+  }
+  assert.deepEqual([await shown(table), await shown(records)], [false, 16])
+  const asShop = async () => [await shown(signed(table, SHOP)), await shown(signed(records, SHOP))]
+  assert.deepEqual(await asShop(), [16, 16])
+  for (verdict of [VERIFIED, { code: 1, remark: 'starting' }]) {
+    assert.deepEqual(await asShop(), [true, true])
+  }
 })
 
 test('only a broker that has verified the signature counts, and the master comes first', async (t) => {

@@ -1,6 +1,6 @@
 /**
  * Authenticates name server requests. Clients ask for routes without a signature, so everybody may
- * read those, and what they show of the brokers. Lists of topics and the KV configuration need any
+ * read those, and the brokers' names and addresses in them. Lists and the KV configuration need any
  * user. A rogue registration would capture all messages, so registrations and all other changes
  * need the signature of an administrator or a broker.
  */
@@ -14,21 +14,12 @@ import {
   SUPERSEDED_NAMESPACE,
   secretDigestOf,
 } from '@ringledger/protocol'
+import type { Routes } from './routes.ts'
 
-/** Relays have no credentials, and follow the leaders by the cluster table. */
-const OPEN_TO_ALL: ReadonlySet<number> = new Set<number>([
-  Code.GET_ROUTEINFO_BY_TOPIC,
-  Code.GET_BROKER_CLUSTER_INFO,
+const LISTS: ReadonlySet<number> = new Set<number>([
+  Code.GET_KV_CONFIG,
+  Code.GET_KVLIST_BY_NAMESPACE,
   Code.GET_BROKER_MEMBER_GROUP,
-])
-/**
- * They describe only broker groups. A lost site must learn that it is fenced, also after the
- * secret key has changed.
- */
-const OPEN_NAMESPACES: readonly unknown[] = [KNOWN_BROKERS_NAMESPACE, SUPERSEDED_NAMESPACE]
-const KV_QUERIES: readonly number[] = [Code.GET_KV_CONFIG, Code.GET_KVLIST_BY_NAMESPACE]
-const OPEN_TO_USERS: ReadonlySet<number> = new Set<number>([
-  ...KV_QUERIES,
   Code.GET_ALL_TOPIC_LIST_FROM_NAMESERVER,
   Code.GET_TOPICS_BY_CLUSTER,
   Code.GET_SYSTEM_TOPIC_LIST_FROM_NS,
@@ -36,6 +27,13 @@ const OPEN_TO_USERS: ReadonlySet<number> = new Set<number>([
   Code.GET_HAS_UNIT_SUB_TOPIC_LIST,
   Code.GET_HAS_UNIT_SUB_UNUNIT_TOPIC_LIST,
 ])
+
+/**
+ * Who may make a request. `operators`: every user, and whoever signs while no broker can verify it,
+ * because tools need the state of the replicas most during an outage. `owners`: the users of the
+ * name server's own file.
+ */
+export type Audience = 'everybody' | 'operators' | 'users' | 'owners'
 
 /**
  * JSON by user, from which `doctor` learns whether the brokers still have the same secret keys. Any
@@ -47,15 +45,25 @@ export function userDigestsOf(users: readonly Credentials[]): string {
   return JSON.stringify(Object.fromEntries(users.map((one) => [one.accessKey, digestsOf(one)])))
 }
 
-export function isOpenToAll({ code, ext }: RemotingCommand): boolean {
-  return (
-    OPEN_TO_ALL.has(code) || (KV_QUERIES.includes(code) && OPEN_NAMESPACES.includes(ext.namespace))
-  )
+export function audienceOf(request: RemotingCommand, routes: Routes): Audience {
+  const { code, ext } = request
+  if (code === Code.GET_BROKER_CLUSTER_INFO) {
+    // Relays have no credentials. Only the response to a signed request has the origins.
+    const hasOrigins = (name: string): boolean => routes.directory.originsOf(name) !== undefined
+    return hasSignature(request) && routes.brokers.keys().some(hasOrigins)
+      ? 'operators'
+      : 'everybody'
+  }
+  // A lost site must learn that it is fenced, also after a change of the key. It names its id.
+  if (code === Code.GET_KV_CONFIG && ext.namespace === SUPERSEDED_NAMESPACE) return 'everybody'
+  const readsKv = code === Code.GET_KV_CONFIG || code === Code.GET_KVLIST_BY_NAMESPACE
+  if (readsKv && ext.namespace === KNOWN_BROKERS_NAMESPACE) return 'operators'
+  return LISTS.has(code) ? 'users' : 'owners'
 }
 
-/** Whether the signature of any user of the brokers would do, and the request claims to have one. */
-export function mayBeOfBrokerUser({ code, ext, body }: RemotingCommand): boolean {
-  return OPEN_TO_USERS.has(code) && Boolean(ext[ACCESS_KEY_FIELD]) && body.length === 0
+/** Whether the request claims to be signed. */
+export function hasSignature({ ext }: RemotingCommand): boolean {
+  return Boolean(ext[ACCESS_KEY_FIELD])
 }
 
 /** Why none of `users` has signed the request; undefined if one has, or if there are none. */

@@ -70,7 +70,7 @@ test('an unsigned claim supersedes nothing', async (t) => {
   const { register, ask, placeOf } = await start(t, { users: [{ accessKey: 'a', secretKey: 'b' }] })
   await register(3, { groupId: 'new', supersedes: CLAIMS }, 2)
   await ask(904, { ...placeOf(0), groupId: 'old', superseded: CLAIMS })
-  const saved = await ask(219, { namespace: 'RINGLEDGER_SUPERSEDED' })
+  const saved = await ask(101, { namespace: 'RINGLEDGER_SUPERSEDED', key: 'old' })
   assert.equal(saved.code, ResponseCode.QUERY_NOT_FOUND)
 })
 

@@ -29,13 +29,22 @@ test('another host needs the token, unless there are neither users nor a token',
   }
 })
 
-test('a program on this host needs no token, but a web page with its own host name does', () => {
-  for (const access of [accessOf('127.0.0.1', false), accessOf('::', true, 'secret')]) {
-    for (const host of ['127.0.0.1:5557', 'localhost', '[::1]:5557', undefined]) {
-      assert.equal(admits(access, '::ffff:127.0.0.1', { host }), true, host)
-    }
-    for (const host of ['evil.example:5557', '127.0.0.1.evil.example', '', 'a b']) {
-      assert.equal(admits(access, '127.0.0.1', { host }), false, host)
-    }
+test('with users or a token, a program on this host needs the token too', () => {
+  const local = (access, authorization) =>
+    admits(access, '127.0.0.1', { host: 'localhost', authorization })
+  for (const header of [undefined, 'Bearer ']) {
+    assert.equal(local(accessOf('127.0.0.1', true), header), false)
+    assert.equal(local(accessOf('127.0.0.1', false, 'secret'), header), false)
+  }
+  assert.equal(local(accessOf('127.0.0.1', true, 'secret'), 'Bearer secret'), true)
+})
+
+test('without either, loopback serves programs, but no web page with its own host name', () => {
+  const access = accessOf('127.0.0.1', false)
+  for (const host of ['127.0.0.1:5557', 'localhost', '[::1]:5557', undefined]) {
+    assert.equal(admits(access, '::ffff:127.0.0.1', { host }), true, host)
+  }
+  for (const host of ['evil.example:5557', '127.0.0.1.evil.example', '', 'a b']) {
+    assert.equal(admits(access, '127.0.0.1', { host }), false, host)
   }
 })

@@ -1,22 +1,22 @@
 /**
- * Decides who may read `/metrics`, which names topics, consumer groups and users. Invariant: unless
- * the port is open to all, a caller has the token, or is a program on this host.
+ * Decides who may read `/metrics`, which names topics, consumer groups and users. Invariant: a
+ * server with users or a token serves only callers with the token, also those on its own host.
  */
 import { hash, timingSafeEqual } from 'node:crypto'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { isLoopbackHost } from '@ringledger/base'
-import { isLoopback } from './remote-host.ts'
 
 /** Older releases ignore a variable, and Kubernetes can fill it from a Secret. */
 const TOKEN_VARIABLE = 'RINGLEDGER_METRICS_TOKEN'
-const REMEDY =
-  'metrics need the header "Authorization: Bearer TOKEN", except for a request from this host to ' +
-  `127.0.0.1 or localhost. The server takes its token from ${TOKEN_VARIABLE}, and a broker also ` +
-  'from metricsToken (docs/operate/metrics.md#access)\n'
+const TOKEN_REMEDY =
+  'metrics need the header "Authorization: Bearer TOKEN". The server takes its token from ' +
+  `${TOKEN_VARIABLE}, or from metricsToken in a broker.conf (docs/operate/metrics.md#access)\n`
+const HOST_REMEDY = 'these metrics are served only at 127.0.0.1, [::1] or localhost\n'
 
-/** Without either field, only programs on this host have access. */
 export interface MetricsAccess {
+  /** Empty: the server has users but no token, so nobody has access. */
   readonly token?: string
+  /** Without it and a token, only programs on this host have access. */
   readonly isOpen?: boolean
 }
 
@@ -27,8 +27,8 @@ export function metricsAccessOf(
   written = '',
 ): MetricsAccess {
   const token = (written || (variables[TOKEN_VARIABLE] ?? '')).trim()
-  if (token !== '') return { token }
-  return server.hasUsers || isLoopbackHost(server.host) ? {} : { isOpen: true }
+  if (token !== '' || server.hasUsers) return { token }
+  return isLoopbackHost(server.host) ? {} : { isOpen: true }
 }
 
 /** Responds with an error, and returns true, unless the request may read the metrics. */
@@ -37,19 +37,22 @@ export function rejectScrape(
   response: ServerResponse,
   { token, isOpen }: MetricsAccess = {},
 ): boolean {
-  if (isOpen || isLocal(request) || (token !== undefined && hasToken(request, token))) return false
+  if (token === undefined ? isOpen || isLocal(request) : hasToken(request, token)) return false
   const headers = { 'www-authenticate': 'Bearer', 'content-type': 'text/plain; charset=utf-8' }
-  response.writeHead(401, headers).end(REMEDY)
+  response.writeHead(401, headers).end(token === undefined ? HOST_REMEDY : TOKEN_REMEDY)
   return true
 }
 
 /** A web page can point its own name at 127.0.0.1, but its requests then carry that name. */
 function isLocal({ socket, headers }: IncomingMessage): boolean {
   const host = URL.parse(`http://${headers.host ?? 'localhost'}`)?.hostname ?? ''
-  return isLoopback(socket.remoteAddress ?? '') && isLoopbackHost(host)
+  return isLoopbackHost(socket.remoteAddress ?? '') && isLoopbackHost(host)
 }
 
 function hasToken({ headers }: IncomingMessage, token: string): boolean {
   const [, given = ''] = /^Bearer (.*)$/i.exec(headers.authorization ?? '') ?? []
-  return timingSafeEqual(hash('sha256', given, 'buffer'), hash('sha256', token, 'buffer'))
+  return (
+    given !== '' &&
+    timingSafeEqual(hash('sha256', given, 'buffer'), hash('sha256', token, 'buffer'))
+  )
 }

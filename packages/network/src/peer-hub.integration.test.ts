@@ -391,7 +391,7 @@ for (const [what, low, high, remedy] of [
   })
 }
 
-test('a stranger learns only the claims of a successor, and its silence ends the connection', async (t) => {
+test('a stranger learns only the claim on the group id that it names, and its silence ends the connection', async (t) => {
   let identity: object = memberOf('private', 'private')
   const options = { ...secretOf('s'), peers: [peerAt('n1')], group: 'private', silenceMs: 200 }
   const n0 = await startNode(t, 'n0', options, { ...NOTHING_PRIVATE, identity: () => identity })
@@ -406,10 +406,12 @@ test('a stranger learns only the claims of a successor, and its silence ends the
   assert.deepEqual(Object.keys(await responseTo({ nonce: '0'.repeat(64) })), ['nonce'])
   const supersedes = [{ groupId: 'a', endPosition: 0, lastTerm: 1, proof: 'ab' }]
   identity = { ...memberOf('b', 'private'), supersedes }
-  assert.deepEqual((await responseTo({})).identity.supersedes, supersedes)
+  assert.equal((await responseTo({})).identity.supersedes, undefined)
+  const superseded = memberOf('a', 'former')
+  assert.deepEqual((await responseTo({ identity: superseded })).identity.supersedes, supersedes)
   const told = Promise.withResolvers()
   const former = { ...secretOf('former'), peers: [peerAt('n0', n0.hub.port)] }
-  await startNode(t, 'n1', former, { onUnprovenIdentity: told.resolve })
+  await startNode(t, 'n1', former, { identity: () => superseded, onUnprovenIdentity: told.resolve })
   assert.deepEqual((await told.promise).supersedes, supersedes)
 })
 

@@ -350,13 +350,15 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
 
   /**
    * The response repeats the peer's own values, so that a stranger learns nothing. A successor adds
-   * its claims: they must fence a former site that has an older release or an older secret.
+   * its claim on the peer's group id, which must fence a site with an older release or secret.
    */
   #rejectUnproven(link: PeerLink, reason: string, hello: Hello | undefined): void {
     if (hello !== undefined && link.peerId === '') {
       const mirrored = { ...hello, selfId: hello.targetId, targetId: hello.selfId }
       const own = this.#handlers.identity?.()
-      const claims = own?.supersedes && own.groupCommitted && { identity: { ...own, diskId: '' } }
+      const claim = own?.supersedes?.find(({ groupId }) => groupId === hello.identity.groupId)
+      const claims = claim &&
+        own?.groupCommitted && { identity: { ...own, diskId: '', supersedes: [claim] } }
       link.sendHandshake({ ...rejectionOf(mirrored, reason), ...claims })
     }
     this.#reject(link, reason)

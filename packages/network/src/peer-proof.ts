@@ -57,7 +57,9 @@ export class ProofExchange {
   open(isRequired: boolean): object {
     const own = this.#own
     this.#opening = own
-    const hello = isRequired ? rejectionOf(own, missingProof(own.targetId)) : own
+    // A successor tells its claim only to a replica that names the superseded group id.
+    const identity = { ...NO_IDENTITY, groupId: own.identity.groupId }
+    const hello = isRequired ? { ...rejectionOf(own, missingProof(own.targetId)), identity } : own
     return { ...hello, nonce: this.#nonce }
   }
 

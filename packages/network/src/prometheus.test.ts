@@ -24,7 +24,7 @@ test('probes report the problem, and metrics are served only where they are offe
   const ready = { metricsText: () => 'a 1\n', problem: () => undefined }
   const stopping = { metricsText: undefined, problem: () => 'stopping' }
   assert.equal(get('/metrics?x=1', ready), '200 a 1\n')
-  assert.match(get('/metrics', ready, '10.0.0.9'), /^401 .*Bearer/)
+  assert.match(get('/metrics', ready, '10.0.0.9'), /^401 .*only at 127/)
   assert.equal(get('/-/ready', ready, '10.0.0.9'), '200 yes\n')
   assert.equal(get('/-/ready', stopping), '503 stopping\n')
   assert.equal(get('/-/healthy', stopping), '200 alive\n')

@@ -22,10 +22,6 @@ export function hostText(address: string, port: number): string {
   return isIPv6(plain) ? `[${plain}]:${port}` : `${plain}:${port}`
 }
 
-export function isLoopback(address: string): boolean {
-  return address === '::1' || address.replace(MAPPED_PREFIX, '').startsWith('127.')
-}
-
 function ipv4Bytes(address: string): Buffer {
   const bytes = Buffer.alloc(4)
   const parts = address.split('.')

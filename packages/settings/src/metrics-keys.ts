@@ -66,7 +66,7 @@ export class MetricsSchema {
     check: checkBindAddress,
   })
   readonly metricsToken: Setting<string> = secretSetting({
-    doc: 'The bearer token with which other hosts read /metrics (docs/operate/metrics.md#access). Default: the environment variable RINGLEDGER_METRICS_TOKEN. Without one, a broker with authentication serves metrics only to its own host. RingLedger only.',
+    doc: 'The bearer token for /metrics (docs/operate/metrics.md#access). Default: the environment variable RINGLEDGER_METRICS_TOKEN. Without one, a broker with authentication serves only health checks. RingLedger only.',
     defaultValue: '',
   })
   readonly metricsLabel: Setting<string> = pairsSetting(

@@ -44,7 +44,7 @@ export const STANDBY: Bug[] = bugSet(
       edits: [
         [
           'packages/broker/src/process/broker-name-check.ts',
-          'await knows(client, brokerName)',
+          'await knows(ask, brokerName)',
           'false',
         ],
       ],

@@ -47,19 +47,25 @@ test('with TLS, two broker groups and both kinds of relay', { skip }, async (con
   await application.run(['mqadmin', 'topicRoute', '-n', '127.0.0.1:9876', '-t', NAMED_TOPIC])
   const secure = 'grpc+tls remoting+tls'
   const ofGroup = (port: number) => ({ [port - 2]: secure, [port]: secure })
-  assertClosed(await hosts.survey(), {
-    replica: {
-      ...{ ...ofGroup(10911), ...ofGroup(10921), ...ofGroup(10901), ...ofGroup(11001) },
-      ...{ 9876: 'remoting+tls', 40911: '', 40921: '', 5557: 'http', 5558: 'http' },
-      ...{ 9324: 'http+tls', 'local 5555': 'http' },
+  assertClosed(
+    await hosts.survey(),
+    {
+      replica: {
+        ...{ ...ofGroup(10911), ...ofGroup(10921), ...ofGroup(10901), ...ofGroup(11001) },
+        ...{ 9876: 'remoting+tls', 40911: '', 40921: '', 5557: 'http', 5558: 'http' },
+        ...{ 9324: 'http+tls', 'local 5555': 'http' },
+      },
+      relay: { ...ofGroup(10901), ...ofGroup(11001), 'local 5556': 'http' },
+      application: {
+        ...{ 'local 9876': 'remoting', 'local 5556': 'http' },
+        // These follow from the names of the broker groups.
+        ...Object.fromEntries(
+          [10830, 10832, 10870, 10872].map((port) => [`local ${port}`, BROKER]),
+        ),
+      },
     },
-    relay: { ...ofGroup(10901), ...ofGroup(11001), 'local 5556': 'http' },
-    application: {
-      ...{ 'local 9876': 'remoting', 'local 5556': 'http' },
-      // These follow from the names of the broker groups.
-      ...Object.fromEntries([10830, 10832, 10870, 10872].map((port) => [`local ${port}`, BROKER])),
-    },
-  })
+    { application: ['http GET /metrics'] },
+  )
 })
 
 test('with a standby site', { skip }, async (context) => {

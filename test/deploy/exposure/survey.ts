@@ -11,15 +11,10 @@ const STRANGER = [process.execPath, join(import.meta.dirname, 'stranger.ts')]
 /** What everybody may ask. */
 const PUBLIC: readonly string[] = [
   ...['healthy', 'ready', 'leader', 'writable'].map((check) => `http GET /-/${check}`),
-  // A relay's health check for `doctor`: its release, and the replicas that it follows.
-  'remoting GET_RELAY_STATUS',
   'remoting GET_ROUTEINFO_BY_TOPIC',
-  // Like a route, they show only the brokers' names and addresses.
+  // For relays, which have no credentials. Its names and addresses are those of the routes.
   'remoting GET_BROKER_CLUSTER_INFO',
-  'remoting GET_BROKER_MEMBER_GROUP',
 ]
-/** Whoever is on the host may read them. */
-const ON_LOOPBACK = 'http GET /metrics'
 
 /** `mqadmin` commands that give a deployment something to hide. */
 export const FILL: readonly string[] = [
@@ -84,8 +79,7 @@ export function assertClosed(
   alsoPublic: Readonly<Record<string, readonly string[]>> = {},
 ): void {
   const exposed = findings.flatMap(({ machine: { role }, port, served }) => {
-    const local = port.startsWith('local') ? [ON_LOOPBACK, `${ON_LOOPBACK} LEAKS`] : []
-    const allowed = [...PUBLIC, ...local, ...(alsoPublic[role] ?? [])]
+    const allowed = [...PUBLIC, ...(alsoPublic[role] ?? [])]
     return served.filter((one) => !allowed.includes(one)).map((one) => `${role} ${port}: ${one}`)
   })
   const byMachine = [...Map.groupBy(findings, ({ machine }) => machine)]

@@ -4,15 +4,16 @@
  * a broker group of that name. A silent one is awaited for `foundingWaitMs`, like a missing peer.
  */
 import { shellWord } from '@ringledger/base'
-import type { RemotingClient } from '@ringledger/network'
-import { ConnectionPool } from '@ringledger/network'
+import { ConnectionPool, type RequestInit } from '@ringledger/network'
 import {
   asJsonObject,
   KNOWN_BROKERS_NAMESPACE,
   parseJsonBody,
   parseKnownBroker,
+  type RemotingCommand,
   RequestCode,
   ResponseCode,
+  signed,
 } from '@ringledger/protocol'
 import { isPlain, type NodeSettings } from '@ringledger/settings'
 
@@ -21,6 +22,7 @@ const ASK_EVERY_MS = 500
 const GUIDE = 'docs/operate/disaster-recovery.md#empty-replicas-under-a-known-name'
 
 type Verdict = 'pending' | 'silent' | 'free' | 'taken'
+type Ask = (query: RequestInit) => Promise<RemotingCommand>
 
 export class BrokerNameCheck {
   readonly #settings: NodeSettings
@@ -68,7 +70,8 @@ export class BrokerNameCheck {
     if (awaited.length === 0) return ''
     return (
       `this store is empty: waiting for the name servers ${awaited.join(', ')} to confirm that ` +
-      `the broker group ${brokerName} is new. Start them, or correct namesrvAddr (${GUIDE})`
+      `the broker group ${brokerName} is new. Start them, or correct namesrvAddr or ` +
+      `innerClientAuthenticationCredentials (${GUIDE})`
     )
   }
 
@@ -84,11 +87,13 @@ export class BrokerNameCheck {
   }
 
   async #ask(address: string): Promise<void> {
-    const { brokerName } = this.#settings
+    const { brokerName, access } = this.#settings
     const before = this.#verdicts.get(address)
     try {
       await this.#pool.once(address, async (client) => {
-        this.#verdicts.set(address, (await knows(client, brokerName)) ? 'taken' : 'free')
+        const ask: Ask = (query) =>
+          client.request(signed(query, access?.innerCredentials), TIMEOUT_MS)
+        this.#verdicts.set(address, (await knows(ask, brokerName)) ? 'taken' : 'free')
       })
     } catch {
       if (before === 'pending') this.#verdicts.set(address, 'silent')
@@ -108,16 +113,16 @@ export class BrokerNameCheck {
 }
 
 /** A mere record does not count: replicas register while they wait for each other. */
-async function knows(client: RemotingClient, brokerName: string): Promise<boolean> {
+async function knows(ask: Ask, brokerName: string): Promise<boolean> {
   const ext = { namespace: KNOWN_BROKERS_NAMESPACE, key: brokerName }
-  const record = await client.request({ code: RequestCode.GET_KV_CONFIG, ext }, TIMEOUT_MS)
+  const record = await ask({ code: RequestCode.GET_KV_CONFIG, ext })
   if (record.code !== ResponseCode.SUCCESS && record.code !== ResponseCode.QUERY_NOT_FOUND) {
     throw new Error(`code ${record.code}`)
   }
   if (parseKnownBroker(record.ext.value ?? '')?.isFounded) return true
   // Apache's name servers show only a broker group that runs.
   const table = { code: RequestCode.GET_BROKER_CLUSTER_INFO, language: 'OTHER' } as const
-  const { body } = await client.request(table, TIMEOUT_MS)
+  const { body } = await ask(table)
   const { brokerAddrTable } = asJsonObject(parseJsonBody(body), 'the cluster table')
   const brokers = asJsonObject(brokerAddrTable, 'brokerAddrTable')
   if (!Object.hasOwn(brokers, brokerName)) return false

@@ -92,7 +92,7 @@ export class FenceableReplica implements RunningBroker {
 
   /** After a long outage, retention would delete at once what only this replica has. */
   async #queryFirst(): Promise<void> {
-    if (this.#fence.succession !== undefined || this.#fence.groupId === '') return
+    if (this.#fence.succession !== undefined) return
     const timeout = Promise.withResolvers<void>()
     const timer = setTimeout(timeout.resolve, FIRST_QUERY_MS)
     await Promise.race([this.#exchange.query(), timeout.promise])

@@ -1,13 +1,7 @@
 /** Exchanges claims of succession with the name servers, for a replica that does not register. */
 import { formatHostPort, parseSuccessions } from '@ringledger/base'
 import { ConnectionPool } from '@ringledger/network'
-import {
-  asJsonObject,
-  parseJsonBody,
-  RequestCode,
-  SUPERSEDED_NAMESPACE,
-  signed,
-} from '@ringledger/protocol'
+import { RequestCode, SUPERSEDED_NAMESPACE, signed } from '@ringledger/protocol'
 import type { NodeSettings } from '@ringledger/settings'
 import type { Fence } from './succession.ts'
 
@@ -26,14 +20,12 @@ export class SuccessionExchange {
 
   /** Resolves when each name server has responded or failed. */
   async query(): Promise<void> {
-    const ext = { namespace: SUPERSEDED_NAMESPACE }
+    const key = this.#fence.groupId
+    if (key === '') return
+    const query = { code: RequestCode.GET_KV_CONFIG, ext: { namespace: SUPERSEDED_NAMESPACE, key } }
     const asked = this.#settings.nameServers.map(async (address) => {
-      const query = { code: RequestCode.GET_KVLIST_BY_NAMESPACE, ext }
-      const { body } = await this.#pool.once(address, (client) => client.request(query, TIMEOUT_MS))
-      if (body.length === 0) return
-      const { table } = asJsonObject(parseJsonBody(body), 'the response')
-      const claims = asJsonObject(table, 'the superseded ids')[this.#fence.groupId]
-      for (const claim of parseSuccessions(String(claims))) this.#fence.onClaim(claim)
+      const { ext } = await this.#pool.once(address, (client) => client.request(query, TIMEOUT_MS))
+      for (const claim of parseSuccessions(ext.value)) this.#fence.onClaim(claim)
     })
     await Promise.allSettled(asked)
   }

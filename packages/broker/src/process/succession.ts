@@ -22,7 +22,7 @@ import { ledgerSettingsOf } from '../settings/ledger-settings.ts'
 
 const PROOF_BYTES = 16
 
-/** Anybody can read a proof at a name server, so it comes from a hash that is slow to invert. */
+/** Whoever knows the group id can read its proof, so that comes from a hash that is slow to invert. */
 function proofOf(groupId: string, { secretKey }: Credentials): string {
   return scryptSync(secretKey, `supersedes ${groupId}`, PROOF_BYTES).toString('hex')
 }

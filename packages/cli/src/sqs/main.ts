@@ -48,7 +48,8 @@ async function start(options: SqsOptions, overrides: Record<string, string>): Pr
     port: options.port,
     publicUrl: options.publicUrl,
     metrics,
-    metricsAccess: metrics && metricsAccessOf({ ...metrics, hasUsers }, process.env),
+    metricsAccess:
+      metrics && metricsAccessOf({ ...metrics, hasUsers }, process.env, config.metricsToken),
     maxMemoryBytes: options.maxMemory * 1024 * 1024,
     log,
   })

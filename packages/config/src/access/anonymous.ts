@@ -32,8 +32,12 @@ interface AccessKeys {
 /** What shows that a server is meant for a network, and the setting whose line the error names. */
 type Evidence = readonly [key: string, text: string]
 
+export function requiresUsers(keys: AccessKeys): boolean {
+  return keys.authenticationEnabled || keys.aclEnable === true
+}
+
 export function staysOnLoopback(keys: AccessKeys): boolean {
-  return !keys.authenticationEnabled && !keys.aclEnable && !keys.allowAnonymous
+  return !requiresUsers(keys) && !keys.allowAnonymous
 }
 
 /** For the log of a server that listens on loopback although nobody has chosen that. */

@@ -29,7 +29,7 @@ import {
   topicsByFlag,
   topicsOfCluster,
 } from '../route-view.ts'
-import { signatureProblem } from '../signatures.ts'
+import { hasSignature, signatureProblem } from '../signatures.ts'
 import { type Handler, type HandlerContext, type Reply, SUCCESS } from './handler.ts'
 
 const { UNIT, UNIT_SUBSCRIPTION } = TopicSysFlag
@@ -83,8 +83,11 @@ function absentBrokers(
 export const brokerClusterInfo: Handler = (request, context) => {
   const withLimits =
     request.ext.withLimits === 'true' && signatureProblem(request, context.users) === undefined
+  // The server has checked the signature, if there are origins to show.
+  const withOrigins = context.users === undefined || hasSignature(request)
+  const asRouted = request.language === 'JAVA'
   return {
-    ...response(clusterInfo(context.routes, request.language === 'JAVA')),
+    ...response(clusterInfo(context.routes, { asRouted, withOrigins })),
     ...(withLimits && { ext: { limits: formatLimitUsages(context.limitUsages()) } }),
   }
 }

@@ -5,10 +5,10 @@
  */
 import type { BlockList, Socket } from 'node:net'
 import type { TLSSocket } from 'node:tls'
+import { isLoopbackHost } from '@ringledger/base'
 import { ACCEPTED, readPreamble } from '../group/preamble.ts'
 import { forwarderIdOf, readHello } from '../group/relay-hello.ts'
 import type { RelayWatchers } from '../group/relay-watchers.ts'
-import { isLoopback } from '../remote-host.ts'
 import { TLS_HANDSHAKE, type TlsAcceptor } from './acceptor.ts'
 import { isLoadBalancer, readProxyHeader } from './proxy-header.ts'
 
@@ -137,7 +137,7 @@ export class ConnectionSniffer {
     this.#events.onForwarded?.(isAccepted, forwarderIdOf(relayId), purpose === 'move')
     if (!isAccepted) return undefined
     // A client on the relay's host must not pass for one on this host.
-    if (client && isTrusted && (!isLoopback(client.address) || isLoopback(remoteAddress))) {
+    if (client && isTrusted && (!isLoopbackHost(client.address) || isLoopbackHost(remoteAddress))) {
       this.#events.onClient?.(client.address, client.port)
     }
     // What follows comes from the client, which must not name another address.

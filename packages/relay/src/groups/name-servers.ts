@@ -92,6 +92,18 @@ export class NameServers {
     })
   }
 
+  /**
+   * Has a name server check the signature of a request without a body: it does not cover the code.
+   * Undefined also if none can tell, because operators need a relay's status most in an outage.
+   */
+  async rejectionOf({ ext, version }: RemotingCommand): Promise<RequestInit | undefined> {
+    if (this.problem !== '') return undefined
+    const query = { code: RequestCode.GET_SYSTEM_TOPIC_LIST_FROM_NS, ext, version }
+    const { code, remark } = (await this.query(query).catch(() => undefined)) ?? {}
+    const isRejected = code === ResponseCode.NO_PERMISSION || code === ResponseCode.SYSTEM_BUSY
+    return isRejected ? { code, remark } : undefined
+  }
+
   async close(): Promise<void> {
     this.#isClosed = true
     clearInterval(this.#timer)

@@ -1,7 +1,13 @@
 /** One broker group of `ringledger relay`: its port, its leader, and what operators learn of them. */
-import { formatHostPort, type LogSink, logEvent, releaseText } from '@ringledger/base'
-import { type ForwardTarget, isLoopback, OUTAGE_MS } from '@ringledger/network'
-import type { RelayStatus } from '@ringledger/protocol'
+import {
+  formatHostPort,
+  isLoopbackHost,
+  type LogSink,
+  logEvent,
+  releaseText,
+} from '@ringledger/base'
+import { type ForwardTarget, OUTAGE_MS, type RequestInit } from '@ringledger/network'
+import type { RelayStatus, RemotingCommand } from '@ringledger/protocol'
 import { jsonBody, RequestCode, ResponseCode } from '@ringledger/protocol'
 import { RequestRelay } from '../connections/request-relay.ts'
 import { type Binding, GroupBinding, type Listings } from './group-binding.ts'
@@ -65,10 +71,8 @@ export class RelayedGroup {
           reached: this.#firstLeader.promise,
         },
       },
-      intercept: ({ code }) =>
-        code === RequestCode.GET_RELAY_STATUS
-          ? Promise.resolve({ code: ResponseCode.SUCCESS, body: jsonBody(this.status) })
-          : undefined,
+      intercept: (request) =>
+        request.code === RequestCode.GET_RELAY_STATUS ? this.#statusFor(request) : undefined,
     })
     this.#watch = new LeaderWatch(
       {
@@ -188,6 +192,13 @@ export class RelayedGroup {
     this.#save((files) => files.remove(this.#options))
   }
 
+  /** With the group id, which every replica tells, `doctor` recognizes another cluster's relay. */
+  async #statusFor(request: RemotingCommand): Promise<RequestInit> {
+    const rejection = await this.#options.nameServers.rejectionOf(request)
+    if (rejection !== undefined) return { ...rejection, ext: { groupId: this.#binding.groupId } }
+    return { code: ResponseCode.SUCCESS, body: jsonBody(this.status) }
+  }
+
   get #isUnsupported(): boolean {
     const { replicas } = this
     return replicas.length > 0 && replicas.every(({ state }) => state === 'unsupported')
@@ -234,7 +245,7 @@ export class RelayedGroup {
     if (this.#leader !== undefined) this.leaderChanges++
     this.#leader = target
     // Clients on this host have the relay's address anyway.
-    if (isTrusted || isLoopback(host) || host === 'localhost') return
+    if (isTrusted || isLoopbackHost(host)) return
     const line = `${leader} takes all clients of this relay for the relay, also in ACLs: add this host's address to its proxyProtocolFrom`
     logEvent(this.#log, line, 'relay.untrusted', { brokerName, leader })
   }

@@ -1,6 +1,6 @@
 /**
- * Generates the relay.env of `ringledger relay`'s systemd unit. Invariant: it has no secret,
- * because application hosts may get it.
+ * Generates the relay.env of `ringledger relay`'s systemd unit. Invariant: that of a local relay
+ * has no secret, because application hosts get it.
  */
 
 import { isIP, isIPv6 } from 'node:net'

@@ -138,8 +138,7 @@ export function groupAddressFiles(
   const [proxyFrom] = proxiesOf(loadBalancer)
   if (relay !== undefined) {
     const nameServers = nameServersOf(servers, options)
-    // Only a load balancer's probes open the metrics port of a relay to other hosts.
-    const token = loadBalancer && metricsToken ? `RINGLEDGER_METRICS_TOKEN=${metricsToken}\n` : ''
+    const token = metricsToken ? `RINGLEDGER_METRICS_TOKEN=${metricsToken}\n` : ''
     const files: [string, string][] = [
       [
         tls ? `${RELAY_FOLDER}/relay.env` : 'relay.env',

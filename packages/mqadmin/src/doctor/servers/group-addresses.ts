@@ -85,9 +85,10 @@ async function failureOf(
   const { kind, error } = fact
   if (kind === 'silent') return { cause: error.reason }
   if (error instanceof RejectedError && !error.isAccessDenied) return { cause: error.message }
-  // Another cluster has other users, but its relay needs no signature.
-  const relay = answerOf(await factOrDenial(relayStatus(inquiry.admin, address)))
-  const cause = otherGroup(relay?.groupId, groupId)
+  // Another cluster has other users, but its relay tells its group id even in a rejection.
+  const relay = await factOrDenial(relayStatus(inquiry.admin, address))
+  const rejection = relay.kind === 'rejected' && relay.error instanceof RejectedError && relay.error
+  const cause = otherGroup(rejection ? rejection.ext.groupId : answerOf(relay)?.groupId, groupId)
   if (cause === undefined) inquiry.skip('the group address', address, reasonOf(fact))
   return cause
 }
