@@ -51,11 +51,17 @@ describe('on RingLedger', { concurrency: true }, () => {
     assert.deepEqual(seen.sort(), range(8))
   })
 
-  test('store.once drops a repeated id', async (t) => {
+  test('store.once drops a repeated id, also within a batch', async (t) => {
     const group = await site.create({ attributes: '+store.once=true' })
     const topic = (await site.connect(t)).client.topic(group, { valueEncoding: 'json' })
     const send = () => Promise.all(range(5).map((n) => topic.send(n, { id: `row-${n}` })))
     assert.deepEqual(await send(), await send())
+    const numbers = [...range(300), 7, 299]
+    const relay = (rows) =>
+      Promise.all(rows.map((n) => topic.send(n, { id: `${n}`, orderKey: 'a' })))
+    const [{ queueOffset: first }] = await relay(range(100))
+    const offsets = (await relay(numbers.slice(50))).map(({ queueOffset }) => queueOffset - first)
+    assert.deepEqual(offsets, numbers.slice(50))
   })
 
   test('a priority chooses the queue, also between other messages', async (t) => {

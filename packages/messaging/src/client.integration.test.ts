@@ -146,6 +146,24 @@ describe('sending', { concurrency: true }, () => {
     assert.equal(cluster.log.length, 50)
   })
 
+  test('messages with ids share a request only if the leader deduplicates each', async (t) => {
+    const { topic, cluster, group } = await open(t)
+    group.deduplicatesEach = [true, false]
+    const requestsFor = async (numbers) => {
+      let count = 0
+      group.fault = (request) => void (count += Number(isSend(request)))
+      const sent = numbers.map((n) => topic.send(n, { orderKey: 'a', id: `row-${n}` }))
+      const offsets = (await Promise.all(sent)).map(({ queueOffset }) => queueOffset)
+      assert.deepEqual(offsets, numbers)
+      return count
+    }
+    assert.equal(await requestsFor(range(10)), 2)
+    assert.equal(await requestsFor([5, 10, 11, 2]), 1)
+    group.leader = 1
+    assert.equal(await requestsFor([3, 12, 13]), 1 + 3)
+    assert.deepEqual(bodies(cluster), range(14))
+  })
+
   test('sendAll outlasts the timeout while its queue moves', async (t) => {
     const { topic, cluster, group } = await open(t, { sendTimeoutMs: 2_000 })
     group.fault = () => compute(25)
@@ -330,6 +348,13 @@ describe('consuming', { concurrency: true }, () => {
     assert.throws(() => consume(['a']), { code: 'BAD_REQUEST', message: /with the filter a\|\|b/ })
     await Promise.all(both.map((one) => one.close()))
     await consume(['a']).ready
+  })
+
+  test("a pop has no time of this host, by which Apache's broker would drop it", async (t) => {
+    const { topic, group } = await open(t)
+    const popped = requested(group, ({ code }) => code === RequestCode.POP_MESSAGE)
+    topic.consume({ group: 'g' }, assert.fail)
+    assert.equal((await popped).ext.bornTime, '0')
   })
 
   test('a broker without batch acknowledgements is rejected before any message', async (t) => {

@@ -94,6 +94,8 @@ export class FakeGroup {
   /** The route lacks it, and names it as absent. */
   isDown = false
   writeQueues = 2
+  /** By replica. */
+  deduplicatesEach: boolean[] = [false, false]
   readonly #cluster: FakeCluster
   readonly #queues: FakeMessage[][] = [[], [], [], []]
 
@@ -107,7 +109,9 @@ export class FakeGroup {
   }
 
   #serveAs(replica: number, request: RemotingCommand): Reply {
-    if (request.code === RequestCode.HEART_BEAT) return { code: 0 }
+    if (request.code === RequestCode.HEART_BEAT) {
+      return { code: 0, ext: this.deduplicatesEach[replica] ? request.ext : {} }
+    }
     if (replica === this.leader) return this.serve(request)
     return { code: ResponseCode.SERVICE_NOT_AVAILABLE, remark: 'NOT_LEADER' }
   }
@@ -157,7 +161,9 @@ export class FakeGroup {
     if (isRepeated) return { code: 0, ext: { queueId, queueOffset: known } }
     if (queueId >= this.writeQueues) return { code: ResponseCode.NO_PERMISSION }
     const queueOffset = queue.length
+    const mayDrop = ext.deduplicateEach && this.deduplicatesEach[this.leader]
     for (const [at, [body, properties]] of parts.entries()) {
+      if (mayDrop && queue.some(({ id }) => id === ids[at])) continue
       const message = {
         ...{ id: ids[at] as string, body, properties, sysFlag: Number(ext.f) },
         ...{ brokerName: this.name, queueId, offset: queue.length, deliveries: 0, popTime: 0 },
@@ -166,7 +172,9 @@ export class FakeGroup {
       queue.push(message)
       this.#cluster.log.push(message)
     }
-    return { code: 0, ext: { queueId, queueOffset } }
+    const places = ids.map((id) => `${queueId}:${queue.findLastIndex((one) => one.id === id)}`)
+    const queueOffsets = queue.length - queueOffset < ids.length ? places.join() : undefined
+    return { code: 0, ext: { queueId, queueOffset, queueOffsets } }
   }
 
   #pop({ order, attemptId, maxMsgNums, invisibleTime }: RemotingCommand['ext']): Reply {

@@ -4,6 +4,7 @@
  * healthy server look silent.
  */
 import { connect as connectTcp, isIP, type Socket } from 'node:net'
+import { nextTick } from 'node:process'
 import { clearInterval, setImmediate, setInterval } from 'node:timers'
 import {
   checkServerIdentity,
@@ -48,13 +49,15 @@ const DEAD_AFTER_MS = 3_000
 /** A healthy server is silent while it reads one request, perhaps from a link as slow as this. */
 const SLOW_BYTES_PER_MS = 500
 const LENGTH_BYTES = 4
-/** A pop follows the acknowledgements of its turn. In one write, they also share one commit. */
+/** A pop follows the acknowledgements of its turn, so these wait for the end of the next one. */
 const SHARES_WRITE: readonly number[] = [RequestCode.BATCH_ACK_MESSAGE, RequestCode.POP_MESSAGE]
 
 export class Connection {
   readonly address: string
   /** Set when the connection has ended. */
   failure: MessagingError | undefined
+  /** Known once a broker has responded to the greeting. */
+  deduplicatesEach = false
   readonly #owner: ConnectionOwner
   readonly #socket: Socket
   readonly #timer: NodeJS.Timeout
@@ -104,9 +107,11 @@ export class Connection {
         sizeBytes: frame.length,
         leftMs: timeoutMs,
       })
-      if (SHARES_WRITE.includes(code) && this.#socket.writableCorked === 0) {
+      // The requests of one write share a system call and a commit.
+      if (this.#socket.writableCorked === 0) {
         this.#socket.cork()
-        setImmediate(() => this.#socket.uncork())
+        const later = SHARES_WRITE.includes(code) ? setImmediate : nextTick
+        later(() => this.#socket.uncork())
       }
       this.#socket.write(frame)
     })

@@ -21,6 +21,8 @@ function addFaults(cluster, random, mayResize) {
     server.fault = () => (random() < 0.1 ? 'reset' : undefined)
   }
   for (const group of cluster.groups) {
+    // As in a rolling upgrade.
+    group.deduplicatesEach = [random() < 0.7, random() < 0.7]
     group.fault = (request) => {
       const die = random()
       if (die < 0.03) return 'reset'
@@ -43,7 +45,11 @@ async function sendRandomly(topic, random) {
     const die = random()
     const controller = random() < 0.08 ? new AbortController() : undefined
     const orderKey = die < 0.6 ? `key-${Math.floor(random() * 8)}` : undefined
-    const options = { orderKey, signal: controller?.signal, id: die > 0.95 ? `id-${n}` : undefined }
+    const options = {
+      orderKey,
+      signal: controller?.signal,
+      id: n % 5 === 0 ? `id-${n}` : undefined,
+    }
     const padding = random() < 0.02 ? 'illegal' : 'x'.repeat(random() < 0.03 ? 5_000 : 1)
     const send = { n, orderKey, isIllegal: padding === 'illegal', isAborted: !!controller }
     send.done = topic.send([n, padding], { ...options, delayMs: die > 0.9 ? 1 : undefined }).then(

@@ -4,12 +4,15 @@
  *   key, so a queue has only one, and no single message with a key beside it.
  * - A batch that may be stored is repeated unchanged, to the same queue, so that a topic with
  *   `store.once` recognizes it. Any other returns to the waiting messages.
+ * - A caller may repeat its own id in any batch, so such a message joins one only if the broker
+ *   deduplicates each of its messages.
  * - When the queues change, no key moves until the batches in flight have ended.
  */
 import { performance } from 'node:perf_hooks'
 import { clearInterval, setImmediate, setInterval } from 'node:timers'
 import {
   consistentHash,
+  DEDUPLICATE_EACH_FIELD,
   encodeBatch,
   type RemotingCommand,
   RequestCode,
@@ -40,6 +43,7 @@ interface Entry {
   readonly queue: SendOptions['queue']
   readonly signal: AbortSignal | undefined
   readonly isDelayed: boolean
+  readonly hasOwnId: boolean
   readonly producerGroup: string | undefined
   readonly isOfMany: boolean
   readonly resolve: (stored: Stored) => void
@@ -64,6 +68,8 @@ interface Queue {
   /** The order keys of the singles in flight. */
   readonly keys: Set<string>
   confirmedMs: number
+  /** As of the connection of its last request. */
+  deduplicatesEach: boolean
 }
 
 const BATCH_BYTES = 256 * 1024
@@ -119,13 +125,13 @@ export class Producer {
     return new Promise((resolve, reject) => {
       const isDelayed = !!delayMs || deliverAt !== undefined
       // Brokers ignore the delay, priority and transaction of a message in a batch.
-      const isAlone = isDelayed || (priority ?? producerGroup ?? id) !== undefined
+      const isAlone = isDelayed || (priority ?? producerGroup) !== undefined
       const deadlineMs = performance.now() + this.#timeoutMs
       // biome-ignore format: one line for what the caller gives, and one for the state
       const entry: Entry = {
         message, orderKey, hashKey: orderKey ?? id, queue, signal, isDelayed, producerGroup,
         isOfMany, resolve, reject, deadlineMs, isAlone, isDone: false, mayBeStored: false,
-        attempts: 0, earlier: undefined, later: undefined,
+        attempts: 0, earlier: undefined, later: undefined, hasOwnId: id !== undefined,
       }
       if (orderKey !== undefined) {
         entry.earlier = this.#lastOfKeys.get(orderKey)
@@ -223,7 +229,7 @@ export class Producer {
       this.#layout = layout
       this.#queues = writable.flatMap(([brokerName, { writeQueues = 0 }]) =>
         Array.from({ length: writeQueues }, (_, queueId) => {
-          const counts = { batches: 0, singles: 0, confirmedMs: 0 }
+          const counts = { batches: 0, singles: 0, confirmedMs: 0, deduplicatesEach: false }
           return { brokerName, queueId, waiting: [], keys: new Set<string>(), ...counts }
         }),
       )
@@ -271,16 +277,16 @@ export class Producer {
     while (list[0]?.isDone) list.shift()
     const [first] = list
     if (first === undefined) return false
-    if (!hasRoomFor(queue, first)) return false
-    const [kind, key] = first.isAlone
-      ? (['singles', first.orderKey] as const)
-      : (['batches'] as const)
+    const isSingle = goesAlone(first, queue)
+    const [kind, key] = isSingle ? (['singles', first.orderKey] as const) : (['batches'] as const)
+    if (!hasRoomFor(queue, isSingle, key)) return false
     if (key !== undefined) queue.keys.add(key)
     let count = 1
-    for (let sizeBytes = sizeOf(first.message); !first.isAlone && count < list.length; count++) {
-      const { isAlone, message } = list[count] as Entry
-      sizeBytes += sizeOf(message)
-      if (isAlone || message.sysFlag !== first.message.sysFlag || sizeBytes > BATCH_BYTES) break
+    for (let sizeBytes = sizeOf(first.message); !isSingle && count < list.length; count++) {
+      const entry = list[count] as Entry
+      sizeBytes += sizeOf(entry.message)
+      const isAlike = !goesAlone(entry, queue) && entry.message.sysFlag === first.message.sysFlag
+      if (!isAlike || sizeBytes > BATCH_BYTES) break
     }
     const flight = list.splice(0, count)
     queue[kind] += 1
@@ -305,6 +311,8 @@ export class Producer {
         const connection = await this.#route.leaderOf(brokerName)
         if (!isInDoubt) batch = flight.filter(isPending)
         if (!batch.some(isPending)) return
+        queue.deduplicatesEach = connection.deduplicatesEach
+        if (!isInDoubt && batch.length > 1 && batch.some((one) => goesAlone(one, queue))) break
         request ??= requestFor(this.#route.topic, queue, batch)
         for (const entry of batch) entry.mayBeStored = true
         isWritten = true
@@ -348,16 +356,20 @@ export class Producer {
   }
 
   #succeed(brokerName: string, batch: readonly Entry[], { ext }: RemotingCommand): void {
-    const [queueId, offset] = [Number(ext.queueId), Number(ext.queueOffset)]
-    if (!Number.isSafeInteger(queueId) || !Number.isSafeInteger(offset)) {
+    const [firstQueueId, firstOffset] = [Number(ext.queueId), Number(ext.queueOffset)]
+    if (!Number.isSafeInteger(firstQueueId) || !Number.isSafeInteger(firstOffset)) {
       throw new Error('it lacks the queue or the offset')
     }
     this.#outages.delete(brokerName)
     this.#lastError = undefined
+    // Only a batch with duplicates is not contiguous.
+    const places = ext.queueOffsets?.split(',', batch.length)
     for (let at = 0; at < batch.length; at++) {
       const entry = batch[at] as Entry
       if (!this.#finish(entry)) continue
-      const queueOffset = entry.isDelayed ? undefined : offset + at
+      const place = places?.[at]?.split(':').map(Number)
+      const queueId = place?.[0] ?? firstQueueId
+      const queueOffset = entry.isDelayed ? undefined : (place?.[1] ?? firstOffset + at)
       const receipt = { id: entry.message.id, brokerName, queueId, queueOffset }
       entry.resolve(
         entry.producerGroup === undefined ? receipt : { ...receipt, offsetId: ext.msgId },
@@ -463,9 +475,13 @@ export class Producer {
   }
 }
 
-function hasRoomFor({ batches, singles, keys }: Queue, { isAlone, orderKey }: Entry): boolean {
-  if (!isAlone) return batches === 0 && keys.size === 0
-  return singles < MAX_SINGLES && (orderKey === undefined || (batches === 0 && !keys.has(orderKey)))
+function goesAlone({ isAlone, hasOwnId }: Entry, { deduplicatesEach }: Queue): boolean {
+  return isAlone || (hasOwnId && !deduplicatesEach)
+}
+
+function hasRoomFor({ batches, singles, keys }: Queue, isSingle: boolean, key?: string): boolean {
+  if (!isSingle) return batches === 0 && keys.size === 0
+  return singles < MAX_SINGLES && (key === undefined || (batches === 0 && !keys.has(key)))
 }
 
 function requestFor(topic: string, { brokerName, queueId }: Queue, batch: Entry[]): Request {
@@ -479,7 +495,8 @@ function requestFor(topic: string, { brokerName, queueId }: Queue, batch: Entry[
   }
   if (!isBatch) return { code: RequestCode.SEND_MESSAGE_V2, ext, body: message.body }
   const body = encodeBatch(batch.map((entry) => entry.message))
-  return { code: RequestCode.SEND_BATCH_MESSAGE, ext, body }
+  const each = batch.some(({ hasOwnId }) => hasOwnId) && { [DEDUPLICATE_EACH_FIELD]: true }
+  return { code: RequestCode.SEND_BATCH_MESSAGE, ext: { ...ext, ...each }, body }
 }
 
 function sizeOf({ body, properties }: Encoded): number {

@@ -6,7 +6,7 @@
 import { randomUUID } from 'node:crypto'
 import { performance } from 'node:perf_hooks'
 import { clearTimeout, setTimeout } from 'node:timers'
-import { type RemotingCommand, RequestCode } from '@ringledger/protocol'
+import { DEDUPLICATE_EACH_FIELD, type RemotingCommand, RequestCode } from '@ringledger/protocol'
 import { type ClientOptions, MessagingError } from './api.ts'
 import { Connection, type ConnectionOwner, type Request } from './connection.ts'
 import { asError, isTransient } from './errors.ts'
@@ -73,7 +73,11 @@ export class Servers implements ConnectionOwner {
     const connection = this.#connection(address)
     let greeted = this.#greeted.get(connection)
     if (greeted === undefined) {
-      greeted = connection.request(this.probe(), Number.POSITIVE_INFINITY).then(() => connection)
+      const greeting = { ...this.probe(), ext: { [DEDUPLICATE_EACH_FIELD]: true } }
+      greeted = connection.request(greeting, Number.POSITIVE_INFINITY).then(({ ext }) => {
+        connection.deduplicatesEach = ext[DEDUPLICATE_EACH_FIELD] === 'true'
+        return connection
+      })
       this.#greeted.set(connection, greeted)
     }
     return greeted

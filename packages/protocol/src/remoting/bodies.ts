@@ -77,6 +77,11 @@ export const NEW_GROUP_FIELD = 'newGroup'
 /** Another: an ordered message that a consumer gives back with `suspend` uses no attempt. */
 export const ORDERED_SUSPEND_FIELD = 'suspendsOrdered'
 /**
+ * Of a batch send: `store.once` drops each duplicate in it, and not only a whole repeated batch.
+ * Other brokers ignore it, so a client asks first: the response to a heartbeat repeats the field.
+ */
+export const DEDUPLICATE_EACH_FIELD = 'deduplicateEach'
+/**
  * Of the response to the creation of a topic or consumer group with the field `mustBeNew`: it
  * existed, and is unchanged. The response is a success only if it has the requested settings.
  */

@@ -28,7 +28,7 @@ export interface Claimant {
   /** The claim is granted: write the message, then release the key. */
   write(): void
   onStored(message: StoredMessage): void
-  /** The lookup failed, or `write` threw this error. */
+  /** There are too many claims, the lookup failed, or `write` threw this error. */
   onFailure(error: unknown): void
 }
 
@@ -86,16 +86,13 @@ export class Deduplicator implements BrokerService {
     return this.#unsettled.length > 0 ? 0 : (this.#earlier?.nextMs ?? Number.POSITIVE_INFINITY)
   }
 
-  /**
-   * Calls back immediately, or once dispatch has reached the current end of the log.
-   * @throws RequestError when there are too many claims; then it does not call back.
-   */
+  /** Calls back immediately, or once dispatch has reached the current end of the log. */
   claim(wanted: MessageKey, claimant: Claimant): void {
     const others = this.#claims.get(idOf(wanted))
     const isFull =
       others === undefined ? this.#claims.size >= MAX_CLAIMS : others.length >= MAX_SAME
-    if (isFull) throw this.#dependencies.rejection()
-    this.#claim(wanted, claimant)
+    if (isFull) claimant.onFailure(this.#dependencies.rejection())
+    else this.#claim(wanted, claimant)
   }
 
   #claim(wanted: MessageKey, claimant: Claimant): void {

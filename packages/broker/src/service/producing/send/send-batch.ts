@@ -41,13 +41,7 @@ export function sendBatch(
 ): undefined {
   const { body, ticket, properties, onStored } = pending
   if (isRetryTopic(config.topicName)) throw illegal('batch request does not support retry group')
-  if (body.length > context.settings.maxMessageSize) {
-    throw illegal(`the batch is ${body.length} bytes, more than ${context.settings.maxMessageSize}`)
-  }
-  const count = countBatchElements(body, 0, body.length)
-  if (count < 1) throw illegal('the batch is malformed')
-  if (count > MAX_BATCH_MESSAGES)
-    throw illegal(`a batch can have at most ${MAX_BATCH_MESSAGES} messages`)
+  checkBatch(body, context)
   if (hasLightQueues(context.settings)) rejectLightQueues(body)
   const uniqueKey = properties.get(PropertyName.UNIQ_KEY)
   const messages = encodeElements(config, queueId, pending, context)
@@ -69,6 +63,17 @@ export function sendBatch(
   })
   if (!isAccepted) throw appendFailure('BUSY')
   return undefined
+}
+
+/** @throws RequestError */
+export function checkBatch(body: Buffer, { settings }: Needs<'settings'>): void {
+  if (body.length > settings.maxMessageSize) {
+    throw illegal(`the batch is ${body.length} bytes, more than ${settings.maxMessageSize}`)
+  }
+  const count = countBatchElements(body, 0, body.length)
+  if (count < 1) throw illegal('the batch is malformed')
+  if (count > MAX_BATCH_MESSAGES)
+    throw illegal(`a batch can have at most ${MAX_BATCH_MESSAGES} messages`)
 }
 
 /** Batches are not dispatched to light queues, so an acknowledgement would be untrue. */

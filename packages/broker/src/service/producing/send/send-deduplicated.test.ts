@@ -38,6 +38,11 @@ function batchOf(keys: readonly string[], bodies = keys) {
   return { code: 320, ext: { ...ext, m: 'true' }, body: encodeBatch(elements) }
 }
 
+function eachOf(keys: readonly string[], bodies = keys.map((key) => `body of ${key}`)) {
+  const batch = batchOf(keys, bodies)
+  return { ...batch, ext: { ...batch.ext, deduplicateEach: 'true' } }
+}
+
 /** How many messages each queue has. */
 function stored(broker: TestBroker, topic = TOPIC): number[] {
   const { queues } = broker.agent.context.store
@@ -237,6 +242,47 @@ test('a batch is a duplicate only if all of its messages are', (t) => {
     assert.deepEqual(offsets, ['0', '2', '4', '6'])
   }
   assert.deepEqual(stored(broker), [9, 0, 0, 0])
+})
+
+test('with deduplicateEach, a batch loses its duplicates, and the others keep their order', (t) => {
+  const broker = leader(t)
+  const single = broker.request(sendOf('b', 2))
+  const mixed = broker.request(eachOf(['a', 'b', 'c']))
+  assert.equal(mixed.ext.queueOffsets, '0:0,2:0,0:1')
+  assert.equal(mixed.ext.msgId.split(',')[1], single.ext.msgId)
+  assert.deepEqual(broker.request(eachOf(['a', 'b', 'c'])).ext.msgId, mixed.ext.msgId)
+  assert.equal(broker.request(sendOf('c', 3)).ext.queueOffset, '1')
+  const changed = broker.request(eachOf(['a', 'd'], ['another body', 'd'])).ext
+  assert.deepEqual([changed.queueOffset, changed.queueOffsets], ['2', undefined])
+  assert.equal(broker.request(eachOf(['e', 'e'])).code, 13)
+  assert.deepEqual(stored(broker), [4, 0, 1, 0])
+})
+
+test('overlapping batches in flight store each message once, and name its offset', (t) => {
+  const random = seededRandom(1)
+  const broker = leader(t)
+  const places = new Map()
+  for (let round = 0; round < 30; round++) {
+    broker.port.autoCommit = false
+    const sends = Array.from({ length: 6 }, () => {
+      const drawn = Array.from({ length: 5 }, () => `k${4 * round + randomBetween(random, 0, 12)}`)
+      const keys = [...new Set(drawn)]
+      return { keys, opaque: broker.post(eachOf(keys)) }
+    })
+    broker.run()
+    broker.port.autoCommit = true
+    broker.port.commit()
+    broker.run()
+    for (const { keys, opaque } of sends) {
+      const { queueOffset, queueOffsets } = broker.responseFor(opaque).ext
+      for (const [at, key] of keys.entries()) {
+        const place = queueOffsets?.split(',')[at] ?? `0:${Number(queueOffset) + at}`
+        assert.equal(places.getOrInsert(key, place), place)
+      }
+    }
+  }
+  assert.equal(new Set(places.values()).size, places.size)
+  assert.deepEqual(stored(broker), [places.size, 0, 0, 0])
 })
 
 test('a repeated batch that waits for the first gets the ids of all its messages', (t) => {

@@ -13,9 +13,9 @@ import {
 } from '@ringledger/protocol'
 import type { TopicConfig } from '@ringledger/store/state'
 import { failureResponse } from '../../common/context/failures.ts'
-import type { Response, Ticket } from '../../common/context/request.ts'
-import type { Claimant, MessageKey } from '../../common/messages/deduplicator.ts'
-import { appendFailure, delayLevelOf } from '../../common/messages/put-message.ts'
+import type { Response } from '../../common/context/request.ts'
+import type { MessageKey } from '../../common/messages/deduplicator.ts'
+import { appendFailure, delayLevelOf, illegal } from '../../common/messages/put-message.ts'
 import { readWaiting } from '../../common/messages/read-or-repair.ts'
 import { isSameMessage, type MessageContent } from '../../common/messages/same-message.ts'
 import { sendResponse } from '../../common/messages/send-response.ts'
@@ -23,80 +23,158 @@ import { isLiteParent, liteQueueOf } from '../../common/topics/lite-names.ts'
 import type { Needs, ProducingContext } from '../context.ts'
 import { isTimerCancellation, isTimerMessage, recallHandleOf } from '../timers/timer-message.ts'
 import { queueOfPriority } from './priority.ts'
+import { checkBatch } from './send-batch.ts'
 import type { PendingSend } from './send-request.ts'
 import type { StoredSend } from './stored-send.ts'
 
 type Store = (config: TopicConfig, pending: PendingSend, context: ProducingContext) => undefined
 
-/** `store` writes the message and responds. */
+/** What has a key of its own: a send, or one message of a batch with `deduplicatesEach`. */
+interface Part extends MessageKey {
+  /** Its bytes in the body. */
+  readonly start: number
+  readonly end: number
+  duplicateOf: StoredSend | undefined
+}
+
+/**
+ * `store` writes the parts that are new, and responds. All keys of a send are claimed at once, and
+ * each key's claims are granted in turn, so two sends never wait for each other.
+ */
 export function sendDeduplicated(
   config: TopicConfig,
-  pending: PendingSend,
+  given: PendingSend,
   context: ProducingContext,
   store: Store,
 ): undefined {
-  const { deduplicationId } = pending
+  const pending = { ...given }
+  const parts = partsOf(config, pending, context)
+  if (parts.length === 0) return store(config, given, context)
+  const { ticket, onStored } = pending
+  const { connections, memory, deduplicator, role } = context
+  const [{ scope }, keptBytes] = [role, pending.body.length]
+  const granted = new Set<Part>()
+  let [openCount, failure]: [number, unknown?] = [parts.length]
+  const release = (): void => {
+    for (const part of granted) if (granted.delete(part)) deduplicator.release(part)
+  }
+  const onResponse = (response: Response): void => {
+    release()
+    context.respond(ticket, response)
+  }
+  const onNewStored = (stored?: StoredSend): void => {
+    release()
+    onStored(joinedResult(parts, stored))
+  }
+  const storeNew = (): void => {
+    // Another leader may have stored a message since its lookup.
+    if (!role.serving || scope.isOver) throw appendFailure('NOT_LEADER')
+    const body = granted.size < parts.length ? newBytesOf(parts, pending.body) : pending.body
+    const receiver = { ticket: { ...ticket, onResponse }, onStored: onNewStored }
+    store(config, { ...pending, body, ...receiver }, context)
+  }
+  const onLookedUp = (): void => {
+    if (--openCount > 0) return
+    connections.countLookup(ticket.connectionId, -1)
+    memory.budget.releaseDeferred(keptBytes)
+    try {
+      if (failure !== undefined) throw failure
+      if (granted.size > 0) storeNew()
+      else onNewStored()
+    } catch (error) {
+      onResponse(sendResponse(context, failureResponse(context, error)))
+    }
+  }
+  const onFailure = (error: unknown): void => {
+    failure ??= error
+    onLookedUp()
+  }
+  if (!memory.budget.defer(keptBytes)) throw appendFailure('BUSY')
+  connections.countLookup(ticket.connectionId, 1)
+  for (const part of parts) {
+    const write = (): void => {
+      granted.add(part)
+      onLookedUp()
+    }
+    const onDuplicate = (message: StoredMessage): void => {
+      part.duplicateOf = resultFor(message, pending, context)
+      onLookedUp()
+    }
+    deduplicator.claim(part, { write, onStored: onDuplicate, onFailure })
+  }
+  // The request's bytes are reused after this.
+  if (openCount > 0) pending.body = Buffer.from(pending.body)
+  return undefined
+}
+
+/** None if the send has no key. They read the body of `pending` only when they are compared. */
+function partsOf(config: TopicConfig, pending: PendingSend, context: ProducingContext): Part[] {
+  const { deduplicationId, send, body } = pending
+  if (send.batch && send.deduplicatesEach) return messagesOf(config, pending, context)
   const key = deduplicationId ?? keyOf(pending)
-  if (key === undefined) return store(config, pending, context)
-  let { body } = pending
-  const wanted: MessageKey = {
+  if (key === undefined) return []
+  const whole: Part = {
     topic: config.topicName,
     key,
     isDelayed: isDelayed(pending),
     sinceMs: deduplicationId === undefined ? undefined : context.clock.wallMs() - DEDUPLICATION_MS,
     repeats: (stored) =>
       deduplicationId === undefined
-        ? repeats(config, { ...pending, body }, stored, context)
+        ? repeats(config, pending, stored, context)
         : isRecent(stored, context),
+    start: 0,
+    end: body.length,
+    duplicateOf: undefined,
   }
-  const { ticket, onStored } = pending
-  const { connections, memory, deduplicator } = context
-  const respond = (given: Response): void => context.respond(ticket, given)
-  const first: Ticket = {
-    ...ticket,
-    onResponse: (given) => {
-      deduplicator.release(wanted)
-      respond(given)
-    },
-  }
-  const onFirstStored = (stored: StoredSend): void => {
-    deduplicator.release(wanted)
-    onStored(stored)
-  }
-  const keptBytes = pending.body.length
-  if (!memory.budget.defer(keptBytes)) throw appendFailure('BUSY')
-  connections.countLookup(ticket.connectionId, 1)
-  let isWaiting = true
-  const stopWaiting = (): void => {
-    if (!isWaiting) return
-    isWaiting = false
-    connections.countLookup(ticket.connectionId, -1)
-    memory.budget.releaseDeferred(keptBytes)
-  }
-  const claimant: Claimant = {
-    write: () => {
-      stopWaiting()
-      if (!context.role.serving) throw appendFailure('NOT_LEADER')
-      store(config, { ...pending, body, ticket: first, onStored: onFirstStored }, context)
-    },
-    onStored: (message) => {
-      stopWaiting()
-      onStored(resultFor(message, { ...pending, body }, context))
-    },
-    onFailure: (error) => {
-      stopWaiting()
-      respond(sendResponse(context, failureResponse(context, error)))
-    },
-  }
-  try {
-    deduplicator.claim(wanted, claimant)
-  } catch (error) {
-    stopWaiting()
-    throw error
-  }
-  // The request's bytes are reused after this.
-  if (isWaiting) body = Buffer.from(body)
-  return undefined
+  return [whole]
+}
+
+/** @throws RequestError */
+function messagesOf(
+  { topicName: topic }: TopicConfig,
+  pending: PendingSend,
+  context: Needs<'settings'>,
+): Part[] {
+  const { body, send } = pending
+  checkBatch(body, context)
+  const [parts, keys]: [Part[], Set<string>] = [[], new Set()]
+  forEachBatchElement(body, 0, body.length, (flag, bodyStart, bodyEnd, propertiesStart, end) => {
+    const properties = parseProperties(body.toString('utf8', propertiesStart, end))
+    const key = properties.get(PropertyName.UNIQ_KEY)
+    // The second claim of a key would wait for the first, and that for the whole batch.
+    if (key === undefined || keys.has(key)) throw illegal('each message needs its own UNIQ_KEY')
+    keys.add(key)
+    const repeats = (stored: StoredMessage): boolean => {
+      const own = pending.body.subarray(bodyStart, bodyEnd)
+      return isSameMessage(
+        { body: own, flag, reconsumeTimes: send.reconsumeTimes, properties },
+        stored,
+      )
+    }
+    parts.push({ topic, key, repeats, start: parts.at(-1)?.end ?? 0, end, duplicateOf: undefined })
+  })
+  return parts
+}
+
+function newBytesOf(parts: readonly Part[], body: Buffer): Buffer {
+  const fresh = parts.filter(({ duplicateOf }) => duplicateOf === undefined)
+  return Buffer.concat(fresh.map(({ start, end }) => body.subarray(start, end)))
+}
+
+/** `stored`: of the parts that were new, if there are any. */
+function joinedResult(parts: readonly Part[], stored: StoredSend | undefined): StoredSend {
+  if (parts.every(({ duplicateOf }) => duplicateOf === undefined)) return stored as StoredSend
+  let next = 0
+  const results = parts.map(({ duplicateOf }): StoredSend => {
+    if (duplicateOf !== undefined) return duplicateOf
+    const { queueId, queueOffset, physicalOffsets, uniqueKey } = stored as StoredSend
+    const own = physicalOffsets.slice(next, next + 1)
+    return { queueId, queueOffset: queueOffset + next++, physicalOffsets: own, uniqueKey }
+  })
+  const first = results[0] as StoredSend
+  if (results.length === 1) return first
+  const queueOffsets = results.map((one) => `${one.queueId}:${one.queueOffset}`).join()
+  return { ...first, physicalOffsets: results.flatMap((one) => one.physicalOffsets), queueOffsets }
 }
 
 /** The deduplication key; undefined if the message has none. */
@@ -198,9 +276,10 @@ function resultFor(
         ? stored.queueId
         : Number(properties.get(PropertyName.REAL_QUEUE_ID)),
     queueOffset,
-    physicalOffsets: send.batch
-      ? physicalOffsetsFrom(stored, countBatchElements(body, 0, body.length), context)
-      : [physicalOffset],
+    physicalOffsets:
+      send.batch && !send.deduplicatesEach
+        ? physicalOffsetsFrom(stored, countBatchElements(body, 0, body.length), context)
+        : [physicalOffset],
     uniqueKey: (deduplicationId === undefined ? sent : properties).get(PropertyName.UNIQ_KEY),
     recallHandle: recallHandleOf(stored, context),
   }

@@ -1,5 +1,12 @@
 /** Parses the header of a send or a reply, with full field names (10, 324) or single letters. */
-import { extBool, extInt, extLong, RequestCode, requireExt } from '@ringledger/protocol'
+import {
+  DEDUPLICATE_EACH_FIELD,
+  extBool,
+  extInt,
+  extLong,
+  RequestCode,
+  requireExt,
+} from '@ringledger/protocol'
 import type { BrokerRequest, Ticket } from '../../common/context/request.ts'
 import type { StoredSend } from './stored-send.ts'
 
@@ -19,6 +26,8 @@ export interface SendRequest {
   /** The consumer's retry limit for a message that it sends back. */
   readonly maxReconsumeTimes: number | undefined
   readonly batch: boolean
+  /** Of a batch. */
+  readonly deduplicatesEach?: boolean
 }
 
 const HAS_LONG_NAMES: ReadonlySet<number> = new Set<number>([
@@ -102,5 +111,6 @@ export function readSendRequest(request: BrokerRequest): SendRequest {
     reconsumeTimes: extInt(ext, names.reconsumeTimes, 0),
     maxReconsumeTimes: hasMax ? extInt(ext, names.maxReconsumeTimes) : undefined,
     batch: code === RequestCode.SEND_BATCH_MESSAGE || extBool(ext, names.batch, false),
+    deduplicatesEach: extBool(ext, DEDUPLICATE_EACH_FIELD, false),
   }
 }

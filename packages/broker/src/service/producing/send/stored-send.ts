@@ -14,13 +14,15 @@ export interface StoredSend {
   readonly uniqueKey: string | undefined
   /** Only a timer message has one. */
   readonly recallHandle?: string | undefined
+  /** `queueId:queueOffset` of each message, if the duplicates of a batch were dropped. */
+  readonly queueOffsets?: string | undefined
 }
 
 export function storedResponse(
   context: Needs<'settings' | 'storeHost'>,
   stored: StoredSend,
 ): Response {
-  const { queueId, queueOffset, physicalOffsets, uniqueKey, recallHandle } = stored
+  const { queueId, queueOffset, physicalOffsets, uniqueKey, recallHandle, queueOffsets } = stored
   const ext: Record<string, string> = {
     msgId: physicalOffsets.map((offset) => sentMessageId(context, offset)).join(','),
     queueId: String(queueId),
@@ -28,5 +30,6 @@ export function storedResponse(
   }
   if (uniqueKey !== undefined) ext.transactionId = uniqueKey
   if (recallHandle !== undefined) ext.recallHandle = recallHandle
+  if (queueOffsets !== undefined) ext.queueOffsets = queueOffsets
   return { code: ResponseCode.SUCCESS, ext: addSendFields(context, ext) }
 }

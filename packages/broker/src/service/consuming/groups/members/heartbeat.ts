@@ -10,6 +10,7 @@ import {
   CONSUME_FROM,
   CONSUME_TYPES,
   choiceMember,
+  DEDUPLICATE_EACH_FIELD,
   type JsonObject,
   MESSAGE_MODELS,
   memberOf,
@@ -66,7 +67,9 @@ export const handleHeartbeat: Handler = (request, context) => {
     producers: producers.map((data) => () => textMember(data, 'groupName')),
     consumers: consumers.map((data) => () => readConsumer(data, withoutSubscriptions)),
   }
-  return joinConsumerGroups({ member, fingerprint, ...groups }, request, context)
+  const response = joinConsumerGroups({ member, fingerprint, ...groups }, request, context)
+  if (response === undefined || request.ext[DEDUPLICATE_EACH_FIELD] === undefined) return response
+  return { ...response, ext: { ...response.ext, [DEDUPLICATE_EACH_FIELD]: 'true' } }
 }
 
 /** Each entry is parsed lazily, so that a malformed one does not affect the others. */
