@@ -33,7 +33,6 @@ import {
   PENDING_SEQUENCE,
   PENDING_STORE_TIMESTAMP,
   ROUTED_PROPERTIES,
-  SEEN_UNPUBLISHED,
   SIGNED_HEADER_BYTES,
   SIGNED_HEADERS,
   TIMER_TOPIC,
@@ -60,10 +59,10 @@ import {
   chargedBatchBytes,
   firstPhysicalOffset,
   isPlainKey,
+  mayHaveRepeated,
   readBatch,
 } from './batch'
 import { cell, setCell } from './bytes'
-import { beginHashes, continueHash, isAscii, nonNegative } from './java-hash'
 import { noteAppended, queueOfKey, wasAppended } from './key-queue'
 import {
   isTerminated,
@@ -85,7 +84,7 @@ import {
   routedEnd,
   routedQueueId,
 } from './route'
-import { meetKey } from './seen-keys'
+import { mayBeRepeated } from './seen-keys'
 import {
   bodyOf,
   bornTimestampMs,
@@ -218,9 +217,9 @@ function takeSend(frame: usize, frameEnd: usize, keptHeader: usize): i32 {
   if (sysFlag & PREPARED_FLAG) return LEFT
   shareParts(topicStart, topicBytes, respondedQueueId, sysFlag & ~KEY_HASH_FLAG, bornTimestampMs, 0)
   const queueSlot = load<u32>(topic, QUEUE_SLOT_AT) + respondedQueueId
-  if (isBatch) return isStoredOnce ? LEFT : takeMany(body, frameEnd, topicBytes, queueSlot)
-  const addedBytes = <u32>cell(BROKER_PROPERTIES_BYTES) + (keyStart === 0 ? WITH_KEY_BYTES : 0)
   const onceTopic = isStoredOnce ? topic : 0
+  if (isBatch) return takeMany(body, frameEnd, topicBytes, queueSlot, onceTopic)
+  const addedBytes = <u32>cell(BROKER_PROPERTIES_BYTES) + (keyStart === 0 ? WITH_KEY_BYTES : 0)
   return takeOne(body, frameEnd, topicBytes, queueSlot, onceTopic, BROKER_PROPERTIES, addedBytes)
 }
 
@@ -261,20 +260,6 @@ function takeWaiting(body: usize, bodyEnd: usize, waitingTopic: u32): i32 {
   return TAKEN
 }
 
-/**
- * Whether the broker thread has to look for an earlier message with this key. Other threads see
- * what is taken now only at the end of the turn, which they are told before they see the key.
- */
-function mayBeRepeated(topic: usize): bool {
-  if (keyStart === 0) return false
-  const key = propertiesAt + keyStart
-  beginHashes()
-  const hash = nonNegative(continueHash(load<i32>(topic, KEY_PREFIX_HASH_AT), key, key + keyBytes))
-  if (!isAscii) return true
-  atomic.store<u32>(SEEN_UNPUBLISHED, 1)
-  return meetKey(hash)
-}
-
 /** `onceTopic`: the topic if it has deduplication enabled, else 0. `added`: the broker's properties. */
 function takeOne(
   body: usize,
@@ -292,7 +277,10 @@ function takeOne(
   const entryBytes = headerBytes + messageBytes
   if (!isEntrySizeAllowed(entryBytes)) return LEFT
   if (!hasCapacity(entryBytes, 1)) return NO_ROOM
-  if (onceTopic !== 0 && mayBeRepeated(onceTopic)) return LEFT
+  if (onceTopic !== 0 && keyStart !== 0) {
+    const prefixHash = load<i32>(onceTopic, KEY_PREFIX_HASH_AT)
+    if (mayBeRepeated(prefixHash, propertiesAt + keyStart, keyBytes)) return LEFT
+  }
   if (keyStart === 0) countUniqueId()
   const physicalOffset = beginEntry(entryBytes)
   const queueOffset = claimQueueOffset(queueSlot)
@@ -318,10 +306,18 @@ function takeOne(
 }
 
 /** A batch: its messages follow one another in one queue, and get one response. */
-function takeMany(body: usize, bodyEnd: usize, topicBytes: u32, queueSlot: u32): i32 {
+function takeMany(
+  body: usize,
+  bodyEnd: usize,
+  topicBytes: u32,
+  queueSlot: u32,
+  onceTopic: usize,
+): i32 {
   const logBytes = readBatch(body, bodyEnd, topicBytes)
   if (logBytes === 0) return LEFT
   if (!hasCapacity(logBytes, batchMessages)) return NO_ROOM
+  if (onceTopic !== 0 && mayHaveRepeated(load<i32>(onceTopic, KEY_PREFIX_HASH_AT), body, bodyEnd))
+    return LEFT
   const slot = pendingNext & (PENDING_SENDS - 1)
   const queueOffset = appendBatch(body, bodyEnd, queueSlot, slot)
   setCell(PENDING_SEQUENCE + (slot << 3), batchMessages)

@@ -28,7 +28,8 @@ import {
 } from './append-entries'
 import { cell, copyOver, readInt32, readInt64 } from './bytes'
 import { specialBytes } from './json'
-import { keyBytes, keyStart, propertiesAt } from './properties'
+import { keyBytes, keyStart, NAME_END, propertiesAt, UNIQ_KEY, VALUE_END } from './properties'
+import { mayBeRepeated } from './seen-keys'
 
 /** An element without body and properties. */
 const ELEMENT_BYTES: u32 = 22
@@ -87,6 +88,25 @@ export function readBatch(start: usize, end: usize, topicBytes: u32): u64 {
     at = next
   }
   return logBytes
+}
+
+/** For a parsed batch to a topic with deduplication: false if it is not of gRPC, and all its keys are new. */
+export function mayHaveRepeated(topicHash: i32, start: usize, end: usize): bool {
+  if (isGrpc) return true
+  for (let at = start; at < end;) {
+    const next = at + readInt32(at)
+    for (let name = at + ELEMENT_BYTES + readInt32(at + 16); name < next;) {
+      let valueEnd = name
+      while (valueEnd < next && load<u8>(valueEnd) !== VALUE_END) valueEnd++
+      const value = name + 9
+      const isKey =
+        value < valueEnd && load<u64>(name) === UNIQ_KEY && load<u8>(name, 8) === NAME_END
+      if (isKey && mayBeRepeated(topicHash, value, <u32>(valueEnd - value))) return true
+      name = valueEnd + 1
+    }
+    at = next
+  }
+  return false
 }
 
 /** Appends the messages of a parsed batch. Returns the queue offset of the first. */

@@ -19,12 +19,12 @@ export let isTerminated: bool = true
 export let needsRoute: bool = false
 
 const QUOTE: u64 = 0x22
-const NAME_END: u8 = 1
-const VALUE_END: u8 = 2
+export const NAME_END: u8 = 1
+export const VALUE_END: u8 = 2
 const ESCAPED_NAME_END: u64 = 0x31303030755c
 const ESCAPED_VALUE_END: u64 = 0x32303030755c
 const SIX_BYTES: u64 = 0xffffffffffff
-const UNIQ_KEY: u64 = 0x59454b5f51494e55
+export const UNIQ_KEY: u64 = 0x59454b5f51494e55
 
 /** Those that are read next go to `at`. */
 export function writePropertiesTo(at: usize): void {

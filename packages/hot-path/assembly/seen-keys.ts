@@ -9,7 +9,9 @@ import {
   SEEN_NEWER,
   SEEN_TABLE_BYTES,
   SEEN_TABLES,
+  SEEN_UNPUBLISHED,
 } from '../src/layout'
+import { beginHashes, continueHash, isAscii, nonNegative } from './java-hash'
 
 const MASK: u32 = SEEN_TABLE_BYTES / 4 - 1
 /** Spreads hashes of texts that are nearly the same. */
@@ -27,6 +29,18 @@ export function meetKey(keyHash: i32): bool {
   if (atomic.load<u32>(SEEN_NEWER) !== newer) return true
   if (atomic.add<u32>(SEEN_COUNT, 1) === SEEN_KEYS_LIMIT - 1) changePlaces(newer)
   return isInOlder
+}
+
+/**
+ * Whether the broker thread has to look for an earlier message with this key. Other threads see
+ * what is taken now only at the end of the turn, which they are told before they see the key.
+ */
+export function mayBeRepeated(topicHash: i32, key: usize, keyBytes: u32): bool {
+  beginHashes()
+  const hash = nonNegative(continueHash(topicHash, key, key + keyBytes))
+  if (!isAscii) return true
+  atomic.store<u32>(SEEN_UNPUBLISHED, 1)
+  return meetKey(hash)
 }
 
 /** Adds a key that precedes all others since `forgetKeys`. False: it is outside of the window. */

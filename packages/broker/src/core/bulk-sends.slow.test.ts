@@ -219,8 +219,11 @@ test('a deduplicating topic leaves duplicates to the broker thread', () => {
   const world = new SendWorld({ nowMs: NOW_MS })
   const [topic = ''] = TOPICS
   world.publish({ ...topicOf(topic, 0), onceHash: topicPrefixHash(topic) })
-  const send = (key: string | undefined, queueId = 0) => {
+  const send = (key: string | undefined, queueId = 0, batch: string[] = []) => {
     const i = key === undefined ? '' : `UNIQ_KEY\u0001${key}\u0002`
+    const body = encodeBatch(
+      batch.map((text) => ({ flag: 0, body: Buffer.from('x'), properties: Buffer.from(text) })),
+    )
     const ext = {
       a: 'P',
       b: topic,
@@ -232,13 +235,24 @@ test('a deduplicating topic leaves duplicates to the broker thread', () => {
       h: '0',
     }
     const before = world.taken
-    world.receive(CONNECTION, encodeCommand({ code: 310, opaque: 1, ext: { ...ext, i, j: '0' } }))
+    const code = batch.length > 0 ? 320 : 310
+    world.receive(CONNECTION, encodeCommand({ code, opaque: 1, ext: { ...ext, i, j: '0' }, body }))
     return world.taken - before
   }
   assert.deepEqual([send('k1'), send('k2'), send('k1'), send('k1', 1), send('k3')], [1, 1, 0, 0, 1])
   assert.equal(world.left.length, 2)
   // Without a key nothing can be compared.
   assert.deepEqual([send(undefined), send(undefined)], [1, 1])
+  const isTaken = (...texts: string[]) => {
+    const batch = texts.map((text) => text.replaceAll('=', '\u0001').replaceAll(';', '\u0002'))
+    return send('k1', 0, batch) > 0
+  }
+  assert.ok(isTaken('UNIQ_KEY=b1;', 'TAGS=k1;UNIQ_KEY=b2', '', 'A=UNIQ_KEY=k1;UNIQ_KEYS=k1;'))
+  assert.ok(!isTaken('UNIQ_KEY=b3;', 'TAGS=a;UNIQ_KEY=k2'))
+  assert.ok(!isTaken('UNIQ_KEY=b4;UNIQ_KEY=b2;'))
+  assert.ok(!isTaken('UNIQ_KEY=b5;', 'UNIQ_KEY=b5;'))
+  assert.ok(!isTaken('UNIQ_KEY=é;'))
+  assert.equal(send('b1'), 0)
 })
 
 test('in plain mode a batch cannot bring its own offsets in light queues', (t) => {
