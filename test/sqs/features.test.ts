@@ -93,13 +93,31 @@ test('tags are validated and limited, and a change needs its permission', async 
   assert.deepEqual((await reader.listQueueTags({ QueueUrl })).Tags, many(50, 'v'.repeat(40)))
 })
 
-test('a new queue keeps messages for 4 days, and an existing topic gets no period', async () => {
-  assert.equal((await attributesOf(await scene.queue('fresh'))).MessageRetentionPeriod, '345600')
+test('a new queue keeps messages for 4 days, and its topic gets no period', async () => {
   await scene.mqadmin('updateTopic', { topic: 'older' })
-  await scene.queue('older')
-  const request = { code: RequestCode.GET_TOPIC_CONFIG, ext: { topic: 'older' } }
-  const { body } = await scene.admin.invokeBroker(scene.brokers.get('a').address, request)
-  assert.doesNotMatch(String(body), /retention/)
+  for (const topic of ['fresh', 'older']) {
+    assert.equal((await attributesOf(await scene.queue(topic))).MessageRetentionPeriod, '345600')
+    const request = { code: RequestCode.GET_TOPIC_CONFIG, ext: { topic } }
+    const { body } = await scene.admin.invokeBroker(scene.brokers.get('a').address, request)
+    assert.doesNotMatch(String(body), /retention/)
+  }
+})
+
+test("a FIFO queue's delay hides its messages, and a change applies to those that wait", async () => {
+  const Attributes = { DelaySeconds: '900', DeduplicationScope: 'messageGroup' }
+  const QueueUrl = await scene.queue('delayed.fifo', Attributes)
+  const Entries = ['a', 'b', 'a', 'c'].map((MessageBody, at) => {
+    return { Id: `${at}`, MessageBody, MessageGroupId: 'g', MessageDeduplicationId: MessageBody }
+  })
+  const { Successful } = await sqs.sendMessageBatch({ QueueUrl, Entries })
+  assert.equal(Successful[2].MessageId, Successful[0].MessageId)
+  await countsBecome(QueueUrl, [0, 0, 3])
+  assert.equal((await sqs.receiveMessage({ QueueUrl })).Messages, undefined)
+  const first = scene.receive(QueueUrl, 1, { VisibilityTimeout: 0 })
+  await sqs.setQueueAttributes({ QueueUrl, Attributes: { DelaySeconds: '1' } })
+  assert.deepEqual(bodiesOf(await first), ['a'])
+  await countsBecome(QueueUrl, [3, 0, 0])
+  assert.deepEqual(bodiesOf(await scene.receive(QueueUrl, 3)), ['a', 'b', 'c'])
 })
 
 for (const name of ['moved', 'moved-keys.fifo']) {

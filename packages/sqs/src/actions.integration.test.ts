@@ -66,13 +66,14 @@ test('a message returns with its body and attributes, and is gone after its dele
   assert.equal(again.Attributes.ApproximateReceiveCount, '2')
   const first = 'ApproximateFirstReceiveTimestamp'
   assert.equal(again.Attributes[first], got.Attributes[first])
-  await fails(
-    sqs.changeMessageVisibility({ QueueUrl, ReceiptHandle, VisibilityTimeout: 5 }),
-    'InvalidParameterValue',
-  )
   await sqs.deleteMessage({ QueueUrl, ReceiptHandle })
-  assert.deepEqual(await scene.counts(QueueUrl), [0, 1, 0], 'an old handle has no effect')
+  assert.deepEqual(await scene.counts(QueueUrl), [0, 1, 0], 'an old handle deletes nothing')
+  const release = () =>
+    sqs.changeMessageVisibility({ QueueUrl, ReceiptHandle, VisibilityTimeout: 0 })
+  await release()
+  assert.deepEqual(await scene.counts(QueueUrl), [1, 0, 0], 'but it changes the visibility')
   await sqs.deleteMessage({ QueueUrl, ReceiptHandle: again.ReceiptHandle })
+  await fails(release(), 'InvalidParameterValue')
   assert.deepEqual(await scene.counts(QueueUrl), [0, 0, 0])
   assert.equal((await sqs.receiveMessage({ QueueUrl })).Messages, undefined)
 })
@@ -408,12 +409,11 @@ test("a queue on another producer's topic reads all of its messages, and leaves 
     odd: { DataType: 'Binary', BinaryValue: Uint8Array.of(3) },
     'ringledger.encoding': text('base64'),
   })
-  const shorter = { MessageRetentionPeriod: '60' }
-  await fails(
-    sqs.setQueueAttributes({ QueueUrl, Attributes: shorter }),
-    'InvalidAttributeValue',
-    /not the queue's alone/,
-  )
+  const others = (await attributesOf(billing)).MessageRetentionPeriod
+  await sqs.setQueueAttributes({ QueueUrl, Attributes: { MessageRetentionPeriod: '60' } })
+  const other = scene.client(undefined, await scene.addGateway())
+  const request = { QueueUrl: billing, AttributeNames: ['MessageRetentionPeriod'] }
+  assert.equal((await other.getQueueAttributes(request)).Attributes.MessageRetentionPeriod, others)
   await sqs.deleteQueue({ QueueUrl })
   await sqs.sendMessage({ QueueUrl: billing, MessageBody: 'still here' })
   await countsBecome(billing, [1, 2, 0])

@@ -217,6 +217,7 @@ function timerServices(
       new TimerMoves(context, others.schedule),
       new TransactionMoves(context, others.transactions),
       new DeadLetterMoves(context),
+      { queues: () => others.pop.movableQueues() },
     ]),
     context.stuck,
     ...(context.settings.development ? [new Steering(context, steered)] : []),

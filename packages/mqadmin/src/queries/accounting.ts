@@ -69,6 +69,7 @@ export async function accountsAt(
           leftMs: Number(expiry.leftMs),
           retentionMs: Number(expiry.retentionMs),
           ...(expiry.isOfTopic === true && { isOfTopic: true as const }),
+          ...(expiry.isOfQueue === true && { isOfQueue: true as const }),
         },
       }),
       ...(one.oldestMs !== undefined && { oldestMs: Number(one.oldestMs) }),

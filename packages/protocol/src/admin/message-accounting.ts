@@ -25,6 +25,8 @@ export interface Expiry {
   readonly retentionMs: number
   /** That period is the topic's `retention.time`. */
   readonly isOfTopic?: true
+  /** It is the `MessageRetentionPeriod` of an SQS queue. */
+  readonly isOfQueue?: true
 }
 
 /** In the last quarter of the retention period, like the alert `MessagesExpireSoon`. */

@@ -50,6 +50,8 @@ export const PropertyName = {
   TIMEOUT_COUNT: '__TIMEOUT_COUNT',
   /** In a dead letter or half message that retention has moved: when it was first stored. */
   FIRST_STORE_TIME: '__FIRST_STORE_TIME',
+  /** In a moved message of a FIFO queue: its first offset, and its last offset and position. */
+  MOVED_FROM: '__MOVED_FROM',
   /** In a moved dead letter: the consumer groups that have consumed it, each between commas. */
   CONSUMED_BY: '__CONSUMED_BY',
   /** In a dead letter: what its consumer has reported of the last attempt. */

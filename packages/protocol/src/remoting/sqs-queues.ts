@@ -1,12 +1,14 @@
 /**
- * The attributes that make a consumer group a queue for SQS clients. The broker acts only on
- * `sqs.topic`, and keeps the others for the gateway.
+ * The attributes that make a consumer group a queue for SQS clients. The broker acts on the topic,
+ * the retention period and the delay of a FIFO queue, and keeps the others for the gateway.
  */
+import { orderLevelOf } from '../admin/blocked-keys.ts'
 
 export const SqsAttribute = {
   TOPIC: 'sqs.topic',
   VISIBILITY: 'sqs.visibility.seconds',
   DELAY: 'sqs.delay.seconds',
+  RETENTION: 'sqs.retention.seconds',
   WAIT: 'sqs.wait.seconds',
   MAX_SIZE: 'sqs.max.message.bytes',
   /** The consumer group of the dead-letter queue. */
@@ -30,6 +32,7 @@ export const SQS_TAG_PREFIX = 'sqs.tag.'
 export const SQS_RANGES = {
   'sqs.visibility.seconds': { least: 0, most: 43_200 },
   'sqs.delay.seconds': { least: 0, most: 900 },
+  'sqs.retention.seconds': { least: 60, most: 1_209_600 },
   'sqs.wait.seconds': { least: 0, most: 20 },
   'sqs.max.message.bytes': { least: 1_024, most: 1_048_576 },
   'sqs.redrive.max.receives': { least: 1, most: 1_000 },
@@ -45,4 +48,16 @@ export function sqsTopicOf(group?: {
   readonly attributes?: Readonly<Record<string, string>> | undefined
 }): string | undefined {
   return group?.attributes?.[SqsAttribute.TOPIC]
+}
+
+/** The queue's own period. Undefined: it has none. */
+export function sqsRetentionMsOf(group?: Parameters<typeof sqsTopicOf>[0]): number | undefined {
+  const text = group?.attributes?.[SqsAttribute.RETENTION]
+  return text === undefined ? undefined : 1_000 * Number(text)
+}
+
+/** For how long the broker hides a new message. The gateway delays those of a standard queue. */
+export function sqsDelayMsOf(group?: Parameters<typeof orderLevelOf>[0]): number {
+  const text = group?.attributes?.[SqsAttribute.DELAY]
+  return text === undefined || orderLevelOf(group) === undefined ? 0 : 1_000 * Number(text)
 }

@@ -104,7 +104,7 @@ export async function startMessageMoveTask(
     if ([RUNNING, 'CANCELLING'].includes(taskOf(queue)?.status ?? '')) {
       throw new SqsError('UnsupportedOperation', `a task is moving the messages of ${queue.name}`)
     }
-    return { attributes: new Map([[SqsAttribute.MOVE_TASK, textOf(task)]]) }
+    return new Map([[SqsAttribute.MOVE_TASK, textOf(task)]])
   })
   const running = new Mover(task, source.name, caller, services).run()
   moveTasks.add(running)
@@ -154,7 +154,7 @@ export async function cancelMessageMoveTask(
       throw new SqsError('ResourceNotFoundException', `no task ${quoted(TaskHandle)} is running`)
     }
     movedCount = task.movedCount
-    return { attributes: new Map([[SqsAttribute.MOVE_CANCEL, task.id]]) }
+    return new Map([[SqsAttribute.MOVE_CANCEL, task.id]])
   }).catch(asNotFound)
   return { ApproximateNumberOfMessagesMoved: movedCount }
 }
@@ -198,7 +198,7 @@ class Mover {
       const isCancelled = queue.attributes[SqsAttribute.MOVE_CANCEL] === task.id
       if (isCancelled && task.status === RUNNING) task.status = 'CANCELLED'
       task.savedMs = Date.now()
-      return { attributes: new Map([[SqsAttribute.MOVE_TASK, textOf(task)]]) }
+      return new Map([[SqsAttribute.MOVE_TASK, textOf(task)]])
     })
   }
 

@@ -4,7 +4,7 @@
  */
 import { minOf } from '@ringledger/base'
 import { parseRetention, SQS_RANGES, SqsAttribute } from '@ringledger/protocol'
-import type { Cluster } from '../cluster/cluster.ts'
+import type { BrokerSettings, Cluster } from '../cluster/cluster.ts'
 import { FIFO_SUFFIX, type Part, type Queue, type QueueSettings } from '../cluster/queues.ts'
 import { quoted, SqsError, unavailable } from '../wire/errors.ts'
 import type { Range } from '../wire/requests.ts'
@@ -44,7 +44,7 @@ const NAMES: ReadonlySet<string> = new Set([
   ...['All', 'ContentBasedDeduplication', 'CreatedTimestamp', 'FifoQueue', 'LastModifiedTimestamp'],
   ...['MessageRetentionPeriod', 'QueueArn', 'RedrivePolicy'],
 ])
-const RETENTION: Range = { least: 60, most: 1_209_600 }
+const RETENTION = SQS_RANGES[SqsAttribute.RETENTION]
 const DEFAULT_MAX_RECEIVES = 10
 const MAX_POLICY_LENGTH = 1_024
 const ARN = /^arn:[^:]*:sqs:[^:]*:[^:]*:([\w%|-]+)(\.fifo)?$/
@@ -68,36 +68,36 @@ export function redriveTargetOf({ attributes, isFifo }: QueueSettings): string |
   return target !== undefined && isFifo ? target + FIFO_SUFFIX : target
 }
 
-/** The topic's own period. */
-export function periodSecondsOf({ topic }: Part): number | undefined {
+/** The topic's own period, which all of its consumer groups have. 0.7.0 stored a queue's there. */
+export function topicSecondsOf({ topic }: Part): number | undefined {
   const periodMs = parseRetention(topic?.attributes?.[RETENTION_TIME] ?? '')
   return periodMs && periodMs / 1_000
 }
 
-/** For how long all of these broker groups can keep a message. @throws SqsError */
-export function longestSecondsOf(parts: readonly Part[], cluster: Cluster): number {
-  return shortestOf(parts, cluster, () => RETENTION.most)
-}
-
-/** The topic's period, or without one that of the log. @throws SqsError */
-export function retentionSecondsOf(parts: readonly Part[], cluster: Cluster): number {
+/** @throws SqsError */
+export function settingsOf({ parts }: Queue, cluster: Cluster): BrokerSettings[] {
   const hosts = parts.filter(({ topic }) => topic !== undefined)
-  return shortestOf(hosts.length > 0 ? hosts : parts, cluster, periodSecondsOf)
+  const all = (hosts.length > 0 ? hosts : parts).flatMap(
+    ({ group }) => cluster.settingsOf(group) ?? [],
+  )
+  if (all.length === 0) throw unavailable("the gateway has not read the brokers' settings yet")
+  return all
 }
 
-function shortestOf(
-  parts: readonly Part[],
-  cluster: Cluster,
-  wantedOf: (part: Part) => number | undefined,
-): number {
-  const periods = parts.flatMap((part) => {
-    const [log, wanted] = [cluster.retentionOf(part.group), wantedOf(part)]
-    if (log === undefined) return []
-    if (wanted === undefined) return log.seconds
-    return log.keepsUnconsumed ? wanted : Math.min(wanted, log.seconds)
-  })
-  if (periods.length === 0) throw unavailable("the gateway has not read the brokers' settings yet")
-  return minOf(periods)
+/** For how long all of the queue's broker groups can keep a message. @throws SqsError */
+export function longestSecondsOf(queue: Queue, cluster: Cluster): number {
+  const all = settingsOf(queue, cluster)
+  return minOf(all.map((one) => (one.keepsUnconsumed ? RETENTION.most : one.logSeconds)))
+}
+
+/** The shortest period that applies. Without any, that of the log. @throws SqsError */
+export function retentionSecondsOf(queue: Queue, cluster: Cluster): number {
+  const ownSeconds = Number(queue.attributes[SqsAttribute.RETENTION])
+  const periods = [ownSeconds, ...queue.parts.map(topicSecondsOf)].filter(
+    (one): one is number => !!one,
+  )
+  if (periods.length > 0) return Math.min(minOf(periods), longestSecondsOf(queue, cluster))
+  return minOf(settingsOf(queue, cluster).map(({ logSeconds }) => logSeconds))
 }
 
 /** All but the counts. Undefined: not set. */
@@ -116,7 +116,7 @@ export function attributesOf(queue: Queue, cluster: Cluster): Record<string, unk
     CreatedTimestamp: attributes[SqsAttribute.CREATED],
     LastModifiedTimestamp: attributes[SqsAttribute.MODIFIED],
     ...Object.fromEntries(numbers),
-    MessageRetentionPeriod: retentionSecondsOf(queue.parts, cluster),
+    MessageRetentionPeriod: retentionSecondsOf(queue, cluster),
     RedrivePolicy:
       target && JSON.stringify({ deadLetterTargetArn: arnOf(target), maxReceiveCount }),
     SqsManagedSseEnabled: false,
@@ -128,25 +128,19 @@ export function attributesOf(queue: Queue, cluster: Cluster): Record<string, unk
   }
 }
 
-export interface Change {
-  /** Of the consumer group. Undefined removes one. */
-  readonly attributes: Map<string, string | undefined>
-  retentionSeconds?: number
-}
+/** Attributes of the consumer group. Undefined removes one. */
+export type Change = Map<string, string | undefined>
 
 /** Checks all that needs no broker. @throws SqsError */
 export function readChange(given: ReadonlyMap<string, string>, isFifo: boolean): Change {
-  const change: Change = { attributes: new Map() }
-  const { attributes } = change
+  const attributes: Change = new Map()
   for (const [name, value] of given) {
     const flag = value.toLowerCase()
     if (Object.hasOwn(NUMBERS, name)) {
       const [attribute] = NUMBERS[name as NumberName]
-      const number = wholeNumber(name, value, SQS_RANGES[attribute])
-      if (isFifo && name === 'DelaySeconds' && number > 0) throw badValue(name, '0 in a FIFO queue')
-      attributes.set(attribute, String(number))
+      attributes.set(attribute, String(wholeNumber(name, value, SQS_RANGES[attribute])))
     } else if (name === 'MessageRetentionPeriod') {
-      change.retentionSeconds = wholeNumber(name, value, RETENTION)
+      attributes.set(SqsAttribute.RETENTION, String(wholeNumber(name, value, RETENTION)))
     } else if (name === 'RedrivePolicy') {
       const [target, count] = value === '' ? [] : readRedrivePolicy(value, isFifo)
       attributes.set(SqsAttribute.REDRIVE_QUEUE, target).set(SqsAttribute.MAX_RECEIVES, count)
@@ -167,7 +161,7 @@ export function readChange(given: ReadonlyMap<string, string>, isFifo: boolean):
       throw new SqsError('InvalidAttributeName', `the attribute ${quoted(name)} ${reason}`)
     }
   }
-  return change
+  return attributes
 }
 
 /** Whether, after the change, a deduplication id counts only within its message group. */
@@ -180,7 +174,7 @@ function valueAfter(
   change: Change | undefined,
   name: string,
 ): string | undefined {
-  return change?.attributes.has(name) ? change.attributes.get(name) : queue.attributes[name]
+  return change?.has(name) ? change.get(name) : queue.attributes[name]
 }
 
 /** @throws SqsError */
@@ -198,13 +192,11 @@ export function checkModes(queue: Queue, change: Change): void {
 export function hasAttributes(queue: Queue, change: Change, cluster: Cluster): boolean {
   const defaults = new Map<string, unknown>(Object.values(NUMBERS) as [string, unknown][])
   defaults.set(SqsAttribute.CONTENT_DEDUPLICATION, false)
-  const { attributes, retentionSeconds } = change
-  const isSame = ([name, value]: [string, string | undefined]): boolean =>
-    (queue.attributes[name] ?? defaults.get(name)?.toString()) === value
-  if (!attributes.entries().every(isSame)) return false
-  return (
-    retentionSeconds === undefined || retentionSeconds === retentionSecondsOf(queue.parts, cluster)
-  )
+  const currentOf = (name: string): string | undefined =>
+    name === SqsAttribute.RETENTION
+      ? String(retentionSecondsOf(queue, cluster))
+      : (queue.attributes[name] ?? defaults.get(name)?.toString())
+  return change.entries().every(([name, value]) => currentOf(name) === value)
 }
 
 export function badValue(name: string, rule: string): SqsError {

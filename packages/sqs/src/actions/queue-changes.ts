@@ -19,8 +19,6 @@ import { checkTagLimits, readTags, tagAttributeOf } from './tags.ts'
 const { RequestCode, TopicPerm } = protocol
 const NAME = /^(?=.{1,80}$)([\w-]+)(\.fifo)?$/
 const NEW_TOPIC = { readQueueNums: 1, writeQueueNums: 1, perm: TopicPerm.READ | TopicPerm.WRITE }
-/** The largest count that `retention.time` takes. */
-const MAX_RETENTION_COUNT = 999_999
 const DEFAULT_RETENTION_SECONDS = 4 * 86_400
 
 /** Each change reads before it writes, so they run in turn. */
@@ -83,16 +81,16 @@ function newPartsOf(queue: Queue, change: attributes.Change): readonly Part[] {
 async function write(queue: Queue, change: attributes.Change, caller: Caller, services: Services) {
   const { cluster } = services
   attributes.checkModes(queue, change)
-  checkTagLimits(queue, change.attributes)
+  checkTagLimits(queue, change)
   await checkUnused(queue, services)
   await checkRedrive(queue, change, caller, services)
   const added = newPartsOf(queue, change)
   const hosts = queue.parts.filter((part) => part.topic !== undefined || added.includes(part))
-  const changed = await changedPeriodOf(queue, hosts, change, services)
+  const endsTopicPeriod = await checkPeriods(queue, change, services)
   await changeEach(queue, caller, services, (part) => {
     const { topic } = part
-    const seconds = changed ?? (topic ? undefined : firstPeriodOf(hosts, services))
-    const retention = seconds === undefined ? '' : retentionText(seconds, part, services)
+    const hasPeriod = attributes.topicSecondsOf(part) !== undefined
+    const retention = endsTopicPeriod && hasPeriod ? `-${attributes.RETENTION_TIME}` : ''
     const { topicName: _, ...kept } = topic ?? { ...NEW_TOPIC, topicName: '' }
     const isNeeded = topic === undefined ? added.includes(part) : retention !== ''
     return isNeeded && protocol.topicUpdate(queue.topic, kept, retention)
@@ -109,7 +107,7 @@ async function write(queue: Queue, change: attributes.Change, caller: Caller, se
     const before = part.consumer ?? protocol.defaultSubscriptionGroupConfig(queue.consumerGroup)
     const copied = Object.entries(isOfQueue(part) ? {} : queue.attributes)
     const changes: Record<string, string> = { [`+${SqsAttribute.MODIFIED}`]: secondsNow() }
-    for (const [name, value] of new Map([...copied, ...change.attributes])) {
+    for (const [name, value] of new Map([...copied, ...change])) {
       if (value === undefined && before.attributes?.[name] !== undefined) changes[`-${name}`] = ''
       else if (value !== undefined && name.startsWith('sqs.')) changes[`+${name}`] = value
     }
@@ -131,7 +129,7 @@ async function checkRedrive(
   { user }: Caller,
   { access, queues }: Services,
 ) {
-  const name = change.attributes.get(SqsAttribute.REDRIVE_QUEUE)
+  const name = change.get(SqsAttribute.REDRIVE_QUEUE)
   if (name === undefined) return
   const reject = (rule: string): SqsError => attributes.badValue('the dead-letter queue', rule)
   const target = await queues.find(queue.isFifo ? name + FIFO_SUFFIX : name).catch((error) => {
@@ -142,44 +140,43 @@ async function checkRedrive(
   await access.checkSending(user, target)
 }
 
-/** The period to store in the topic, if the change has one. @throws SqsError */
-async function changedPeriodOf(
+/** True: the topic's own period is shorter than the queue's new one, and must go. @throws SqsError */
+async function checkPeriods(
   queue: Queue,
-  hosts: readonly Part[],
-  { retentionSeconds: seconds }: attributes.Change,
+  change: attributes.Change,
   services: Services,
-): Promise<number | undefined> {
-  if (seconds === undefined) return undefined
+): Promise<boolean> {
+  const { cluster } = services
+  const seconds = Number(change.get(SqsAttribute.RETENTION) ?? 0)
+  const isDelayed = queue.isFifo && Number(change.get(SqsAttribute.DELAY)) > 0
+  if (seconds === 0 && !isDelayed) return false
+  if (!attributes.settingsOf(queue, cluster).every(({ isCurrent }) => isCurrent)) {
+    const name = isDelayed ? 'DelaySeconds' : 'MessageRetentionPeriod'
+    throw attributes.badValue(name, 'left out until the brokers are upgraded to 0.8.0')
+  }
   const reject = (rule: string): SqsError => attributes.badValue('MessageRetentionPeriod', rule)
-  const parts = hosts.length > 0 ? hosts : queue.parts
-  const most = attributes.longestSecondsOf(parts, services.cluster)
+  const most = attributes.longestSecondsOf(queue, cluster)
   if (seconds > most) {
     throw reject(
-      `at most ${most}, the brokers' fileReservedTime. A longer one needs version 0.8.0 with deleteUnconsumedEnable=false and cleanFileForciblyEnable=false`,
+      `at most ${most}, the brokers' fileReservedTime. A longer one needs deleteUnconsumedEnable=false and cleanFileForciblyEnable=false`,
     )
   }
-  if (seconds > MAX_RETENTION_COUNT && seconds % 60 !== 0) {
-    throw reject(`whole minutes above ${MAX_RETENTION_COUNT}`)
+  const shorter = queue.parts.map(attributes.topicSecondsOf).find((one) => one && one < seconds)
+  if (shorter === undefined) return false
+  if (await ownsTopic(queue, services)) return true
+  throw reject(`at most ${shorter}, the retention.time of ${queue.topic}, which others read too`)
+}
+
+/** The attributes that a new queue has without asking. It gets Amazon's period if that can be kept. */
+function firstAttributesOf(queue: Queue, { cluster }: Services): Queue['attributes'] {
+  const isKept =
+    attributes.settingsOf(queue, cluster).every(({ isCurrent }) => isCurrent) &&
+    attributes.longestSecondsOf(queue, cluster) >= DEFAULT_RETENTION_SECONDS
+  return {
+    [SqsAttribute.TOPIC]: queue.topic,
+    [SqsAttribute.CREATED]: secondsNow(),
+    ...(isKept && { [SqsAttribute.RETENTION]: String(DEFAULT_RETENTION_SECONDS) }),
   }
-  if (await ownsTopic(queue, services)) return seconds
-  const current = attributes.retentionSecondsOf(parts, services.cluster)
-  if (seconds === current) return undefined
-  throw reject(`${current}, because the topic ${queue.topic} is not the queue's alone`)
-}
-
-/** For a new part: the topic's period on other broker groups, or Amazon's default if it can be kept. */
-function firstPeriodOf(hosts: readonly Part[], { cluster }: Services): number | undefined {
-  const existing = hosts.find(({ topic }) => topic !== undefined)
-  if (existing !== undefined) return attributes.periodSecondsOf(existing)
-  if (hosts.length === 0) return undefined
-  const isKept = attributes.longestSecondsOf(hosts, cluster) >= DEFAULT_RETENTION_SECONDS
-  return isKept ? DEFAULT_RETENTION_SECONDS : undefined
-}
-
-function retentionText(seconds: number, { group }: Part, { cluster }: Services): string {
-  const period = seconds <= MAX_RETENTION_COUNT ? `${seconds}s` : `${seconds / 60}m`
-  const scope = cluster.retentionOf(group)?.keepsUnconsumed ? ',+retention.scope=unconsumed' : ''
-  return `+${attributes.RETENTION_TIME}=${period}${scope}`
 }
 
 export async function createQueue(
@@ -191,7 +188,7 @@ export async function createQueue(
   if (topic === undefined) throw invalid('QueueName must have 1 to 80 letters, digits, - or _')
   const isFifo = suffix !== undefined
   const change = attributes.readChange(Attributes, isFifo)
-  for (const tag of readTags(tags)) change.attributes.set(...tag)
+  for (const tag of readTags(tags)) change.set(...tag)
   if (isFifo && !Attributes.has('FifoQueue')) throw invalid(`${name} needs FifoQueue=true`)
   const { cluster, queues } = services
   const checkSame = async (queue: Queue): Promise<void> => {
@@ -204,9 +201,9 @@ export async function createQueue(
     const known = queueOf(parts)
     if (known !== undefined) await checkSame(known)
     if (known?.homes.length && parts.every((part) => isOfQueue(part) || !part.topic)) return
-    const first = { [SqsAttribute.TOPIC]: topic, [SqsAttribute.CREATED]: secondsNow() }
     const names = { name, topic, consumerGroup: topic }
-    const queue = known ?? { ...names, isFifo, attributes: first, parts, homes: [], sources: [] }
+    const bare = { ...names, isFifo, attributes: {}, parts, homes: [], sources: [] }
+    const queue = known ?? { ...bare, attributes: firstAttributesOf(bare, services) }
     await write(queue, change, caller, services)
   }
   // Frameworks create their queues at every start, also while a broker group is down.
@@ -257,7 +254,7 @@ export function tagQueue(
   caller: Caller,
   services: Services,
 ): Promise<undefined> {
-  return changeQueue(QueueUrl, caller, services, () => ({ attributes: new Map(readTags(Tags)) }))
+  return changeQueue(QueueUrl, caller, services, () => new Map(readTags(Tags)))
 }
 
 export function untagQueue(
@@ -266,7 +263,7 @@ export function untagQueue(
   services: Services,
 ): Promise<undefined> {
   const names = TagKeys.map((key) => [tagAttributeOf(key), undefined] as const)
-  return changeQueue(QueueUrl, caller, services, () => ({ attributes: new Map(names) }))
+  return changeQueue(QueueUrl, caller, services, () => new Map(names))
 }
 
 export function purgeQueue(

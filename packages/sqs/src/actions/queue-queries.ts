@@ -106,7 +106,9 @@ async function countsAt(group: BrokerGroup, queue: Queue, cluster: Cluster): Pro
     throw unavailable(`the leader of ${group.name} is still counting`)
   let [all, inFlight, delayed] = [0, 0, 0]
   for (const progress of Object.values(asJsonObject(stats.offsetTable, 'offsetTable'))) {
-    const lag = asJsonObject(asJsonObject(progress, 'a queue').lag, 'its lag')
+    const row = asJsonObject(progress, 'a queue')
+    const lag = asJsonObject(row.lag, 'its lag')
+    delayed += Number(row.delayed ?? 0)
     all += Number(lag.messages)
     inFlight += Number(lag.inflight)
   }

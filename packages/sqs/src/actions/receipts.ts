@@ -82,7 +82,13 @@ async function deleteAll(
   services: Services,
 ): Promise<Outcome[]> {
   const queue = await services.queues.find(url)
-  const prepared = entries.map((entry) => attempted(() => readHandle(entry.ReceiptHandle, queue)))
+  const read = ({ ReceiptHandle }: HandleEntry): Receipt => {
+    const receipt = readHandle(ReceiptHandle, queue)
+    // The broker may have moved its message since, and would take it for a deleted one.
+    if (queue.isFifo && secondsLeftOf(receipt) < 0) throw invalid(EXPIRED)
+    return receipt
+  }
+  const prepared = entries.map((entry) => attempted(() => read(entry)))
   const byGroup = Map.groupBy(prepared.filter(isJob), ({ brokerName }) => brokerName)
   await Promise.all(
     Array.from(byGroup.values(), (some) => acknowledge(some, queue, user, services)),
@@ -159,8 +165,7 @@ export async function changeVisibility(
   }
   const invisibleDuration = 1_000 * inRange('VisibilityTimeout', VisibilityTimeout, VISIBILITY)
   const receipt = readHandle(ReceiptHandle, queue)
-  const leftSeconds = VISIBILITY.most - Math.floor((Date.now() - receipt.receivedMs) / 1_000)
-  if (VisibilityTimeout > Math.max(0, leftSeconds)) {
+  if (VisibilityTimeout > Math.max(0, secondsLeftOf(receipt))) {
     throw invalid(`VisibilityTimeout would hide the message for over 12 hours since its receive`)
   }
   const request = { ...resourcesOf(queue), receiptHandle: receipt.receiptHandle, invisibleDuration }
@@ -169,8 +174,15 @@ export async function changeVisibility(
     const [{ status }] = await group.call('ChangeInvisibleDuration', request, user)
     if (status.code === GrpcCode.OK) return {}
     if (!GONE.includes(status.code)) throw group.errorOf(status)
-    throw invalid('ReceiptHandle is invalid: the message was deleted, or has been received again')
+    throw invalid(
+      'ReceiptHandle is invalid: the message was deleted, or a later receive has ended this handle',
+    )
   })
+}
+
+/** Of the longest time for which its receive can hide the message. */
+function secondsLeftOf({ receivedMs }: Receipt): number {
+  return VISIBILITY.most - Math.floor((Date.now() - receivedMs) / 1_000)
 }
 
 function resourcesOf({ topic, consumerGroup }: Queue): Record<'topic' | 'group', { name: string }> {

@@ -1,6 +1,6 @@
 /**
  * SendMessage and its batch. Invariants: a success means that a broker has committed the message;
- * in a FIFO queue, no entry is sent before the earlier ones of its message group are stored.
+ * in a FIFO queue, no entry is stored before the earlier ones of its message group.
  */
 import { hash } from 'node:crypto'
 import type { ProtoDraft } from '@ringledger/grpc'
@@ -93,21 +93,27 @@ async function sendAll(
   return outcomes
 }
 
+/** A broker stores a call's messages in order, up to the first failure. Their ids must differ. */
 async function storeInTurn(
   sends: readonly Send[],
   queue: Queue,
   user: User,
   services: Services,
 ): Promise<void> {
-  let failure: SqsError | undefined
-  for (const send of sends) {
-    if (failure !== undefined) send.outcome = failure
-    else await store([send], queue, user, services)
-    if (failure === undefined && send.outcome instanceof SqsError) {
-      const { type, message } = send.outcome
-      failure = new SqsError(type, `an earlier entry of its message group has failed: ${message}`)
-    }
-  }
+  const ids = sends.map(({ message }) => message.systemProperties?.deduplicationId)
+  const isCurrent = queue.homes.every((one) => services.cluster.settingsOf(one)?.isCurrent)
+  const repeated = isCurrent ? ids.findIndex((id, at) => ids.indexOf(id) < at) : 1
+  const [first, rest] =
+    repeated < 0 ? [sends, []] : [sends.slice(0, repeated), sends.slice(repeated)]
+  await store(first, queue, user, services)
+  const failure = outcomesOf(first).find((outcome) => outcome instanceof SqsError)
+  if (failure !== undefined) for (const send of rest) send.outcome = following(failure)
+  else if (rest.length > 0) await storeInTurn(rest, queue, user, services)
+}
+
+/** With the same type, so that it is repeated exactly if the earlier entry is. */
+function following({ type, message }: SqsError): SqsError {
+  return new SqsError(type, `an earlier entry of its message group has failed: ${message}`)
 }
 
 /** Gives each send its outcome. */
@@ -122,8 +128,13 @@ export function store(
     const messages = open.map(({ message }) => message)
     const [{ status, entries }] = await group.call('SendMessage', { messages }, user)
     if (entries.length !== open.length) throw group.errorOf(status)
+    let failure: SqsError | undefined
     return entries.map(({ status, messageId, offset }, at) => {
-      if (status.code !== GrpcCode.OK) return group.errorOf(status)
+      if (status.code !== GrpcCode.OK) {
+        if (queue.isFifo && failure !== undefined) return following(failure)
+        failure = group.errorOf(status)
+        return failure
+      }
       const SequenceNumber = queue.isFifo ? sequenceNumberOf(offset) : undefined
       return { MessageId: uuidOf(messageId), ...open[at]?.digests, SequenceNumber }
     })
@@ -195,8 +206,14 @@ function traceHeaderOf({ MessageSystemAttributes: given }: SentEntry): string | 
 }
 
 function delaySecondsOf({ DelaySeconds }: SentEntry, queue: Queue): number {
+  if (queue.isFifo) {
+    // The broker applies the queue's delay.
+    if (!DelaySeconds) return 0
+    throw invalid(
+      'in a FIFO queue, DelaySeconds is an attribute of the queue, and not of a message',
+    )
+  }
   const seconds = DelaySeconds ?? numberOf(queue, 'DelaySeconds')
-  if (queue.isFifo && seconds !== 0) throw invalid('a FIFO queue does not support DelaySeconds')
   return inRange('DelaySeconds', seconds, SQS_RANGES[SqsAttribute.DELAY])
 }
 

@@ -39,15 +39,15 @@ export interface ClusterOptions {
   readonly clusterTls?: TlsClientSettings | undefined
 }
 
-export interface LogRetention {
-  readonly seconds: number
-  /** A message stays beyond that period until it is consumed. Never in 0.7.0. */
-  readonly keepsUnconsumed: boolean
-}
-
-interface Settings {
+/** Of a broker group. */
+export interface BrokerSettings {
   readonly needsSignature: boolean
-  readonly retention: LogRetention
+  /** False for 0.7.0, which has no retention period per queue, FIFO delay or FIFO batch. */
+  readonly isCurrent: boolean
+  /** The log's retention period. */
+  readonly logSeconds: number
+  /** A message stays beyond that period until it is consumed. */
+  readonly keepsUnconsumed: boolean
 }
 
 /** SDKs give up after three attempts within a second, which is less than a failover may take. */
@@ -70,7 +70,7 @@ export class Cluster {
   readonly #known = Promise.withResolvers<void>()
   readonly #connections: Connections
   readonly #guard: Guard
-  readonly #settings = new WeakMap<BrokerGroup, Settings>()
+  readonly #settings = new WeakMap<BrokerGroup, BrokerSettings>()
   /** The broker groups that the name servers remember, but no longer list. */
   #missing: readonly string[] = []
   #needsSignature: boolean | undefined
@@ -107,9 +107,9 @@ export class Cluster {
     return this.#needsSignature
   }
 
-  /** Of the broker group's log. Undefined until it has responded. */
-  retentionOf(group: BrokerGroup): LogRetention | undefined {
-    return this.#settings.get(group)?.retention
+  /** Undefined until the broker group has responded. */
+  settingsOf(group: BrokerGroup): BrokerSettings | undefined {
+    return this.#settings.get(group)
   }
 
   get states(): [brokerName: string, isUp: boolean][] {
@@ -271,11 +271,12 @@ export class Cluster {
         const secretKey = credentials && (await this.secretOf(group, credentials.accessKey))
         if (secretKey === undefined || secretKey !== credentials?.secretKey) throw reject(KEYS)
       }
-      const seconds = 3_600 * Number(/^fileReservedTime=(\d+)$/m.exec(text)?.[1])
+      const isCurrent = /^deleteUnconsumedEnable=/m.test(text)
+      const logSeconds = 3_600 * Number(/^fileReservedTime=(\d+)$/m.exec(text)?.[1])
       const keepsUnconsumed =
         /^deleteUnconsumedEnable=false$/m.test(text) &&
         /^cleanFileForciblyEnable=false$/m.test(text)
-      this.#settings.set(group, { needsSignature, retention: { seconds, keepsUnconsumed } })
+      this.#settings.set(group, { needsSignature, isCurrent, logSeconds, keepsUnconsumed })
       this.#needsSignature = this.groups.some((one) => this.#settings.get(one)?.needsSignature)
       this.#known.resolve()
     } catch (error) {

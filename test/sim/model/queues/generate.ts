@@ -3,6 +3,8 @@ import { randomBetween, seededRandom } from '@ringledger/base'
 import { expand, one } from '../templates.ts'
 
 export const FIRST_QUEUES_SEED = 490_000_000
+/** From here on, the queues have retention periods, and `orders` may have a delay. */
+const FIRST_PERIODS_SEED = 492_000_000
 
 const AMID = '{|||||amid=kill|amid=stop}'
 const SEND = `send $Q count={1|3|5} key={0|1|2|3} broker={0|1} ${AMID}`
@@ -34,12 +36,28 @@ const STEPS: readonly (readonly [weight: number, template: string])[] = [
   [2, '{check|check|skip 700; check}'],
 ]
 
+const WITH_PERIODS: typeof STEPS = [
+  [
+    5,
+    `${SEND}; {check|${RECEIVE}}; age {|amid=kill} broker={0|1}; ${SEND}; {check|fail $Q|${RECEIVE}}`,
+  ],
+  [3, `${RECEIVE}; wait 1300; age; {age|${FAILOVER}|${SEND}}; ${RECEIVE}; ${USE}`],
+  [4, `send orders count={2|5} key={0|1} broker={0|1} together ${AMID}`],
+  [2, `send orders count=2; {notify orders|check|receive orders count=10 wait=1500 broker={0|1}}`],
+  [2, `${RECEIVE}; wait 1300; receive $Q count=10; extend $Q ${PICK} by={0|3000} old; check`],
+]
+
 export function queuesScriptOf(seed: number): string[] {
   const random = seededRandom(Math.imul(seed, 0x2c1b3c6d) ^ 0x5c5)
   const fill = (template: string): string[] =>
     expand(random, template, { Q: one(random, ['jobs', 'jobs', 'orders']) }).split('; ')
-  const lines = fill(`queues seed=${seed} {|replicas=3} {|brokers=2} {|users}`)
-  const all = STEPS.flatMap(([weight, template]) => Array<string>(weight).fill(template))
+  const hasPeriods = seed >= FIRST_PERIODS_SEED
+  const lines = fill(
+    `queues seed=${seed} {|replicas=3} {|brokers=2} {|users}${hasPeriods ? ' configured' : ''}`,
+  )
+  if (hasPeriods) lines.push(...fill('set jobs days={4|14|14}; set orders days={4|14} delay={0|1}'))
+  const steps = hasPeriods ? [...STEPS, ...WITH_PERIODS] : STEPS
+  const all = steps.flatMap(([weight, template]) => Array<string>(weight).fill(template))
   lines.push(...fill('send jobs count=4; send jobs count=3 broker=1; send orders count=6'))
   for (let left = randomBetween(random, 8, 18); left > 0; left--) {
     lines.push(...fill(one(random, all)))

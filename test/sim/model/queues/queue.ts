@@ -5,6 +5,7 @@
 import { ensure } from '../../failure.ts'
 
 const SLACK_MS = 150
+const LOG_PERIOD_MS = 72 * 3_600_000
 const DEDUPLICATION_MS = 300_000
 
 /** The time from a request to its response. */
@@ -31,6 +32,10 @@ export interface Message {
   isDelayed?: boolean
   isDeleted?: boolean
   mayBeExpired?: boolean
+  /** It must not be delivered any more. */
+  isExpired?: boolean
+  /** Set once the broker may have moved it: the number of its handles from before that. */
+  agedHandleCount?: number
   /** It was not delivered again after retention, so the accounting must count it. */
   hasVanished?: boolean
   /** A call about it has got no response, so it may have been received or stored once more. */
@@ -52,6 +57,8 @@ export class Queue {
   readonly name: string
   readonly isFifo: boolean
   messages: Message[] = []
+  periodMs: number | undefined
+  delayMs = 0
 
   constructor(name: string, isFifo: boolean) {
     this.name = name
@@ -113,13 +120,15 @@ export class Queue {
     const { name, attempt, firstReceivedMs } = delivery
     const message = this.messages.find((one) => one.name === name)
     ensure(message?.id === delivery.id, `${this.name} delivers ${name}, which it must not have`)
+    ensure(!message.isExpired, `${name} is received after its retention period`)
     const mayRepeat = message.isUnsure && !this.isFifo
     ensure(!message.isDeleted || mayRepeat, `${name} is received after its deletion`)
     const isEarly = span.toMs < message.hiddenUntil[0] - SLACK_MS
     ensure(!isEarly || mayRepeat, `${name} is received while it is invisible`)
     const isOutside = (one: Message): boolean => !preceding.includes(one.name)
     for (const other of this.isFifo ? this.#groupOf(message).filter(isOutside) : []) {
-      const isInFlight = isSure(other) && span.toMs < other.hiddenUntil[0] - SLACK_MS
+      const isInFlight =
+        isSure(other) && !other.isDelayed && span.toMs < other.hiddenUntil[0] - SLACK_MS
       ensure(!isInFlight, `${name} is received while ${other.name} is in flight`)
     }
     for (const earlier of this.#before(message).filter(isOutside)) {
@@ -153,6 +162,34 @@ export class Queue {
       if (!isAccepted && span.toMs >= hiddenUntil[0] - SLACK_MS) return
     }
     if (this.onUsed(message, handle, isAccepted)) message.isDeleted = true
+  }
+
+  /** In a standard queue, an older handle may count too. */
+  onExtended(
+    message: Message,
+    handle: string,
+    isAccepted: boolean,
+    hiddenUntil: Message['hiddenUntil'],
+  ): void {
+    const isValid = this.onUsed(message, handle, isAccepted) || !(this.isFifo || message.isDeleted)
+    if (isAccepted && isValid) message.hiddenUntil = hiddenUntil
+    else ensure(!isAccepted || message.isUnsure, `an old handle extends ${message.name}`)
+  }
+
+  /** The log's period has passed. */
+  onAged(skippedMs: number): void {
+    for (const one of this.open()) {
+      one.mayBeExpired ||= skippedMs - one.sent.skippedMs >= (this.periodMs ?? 0)
+      if (this.periodMs !== undefined) one.agedHandleCount = one.handles.length
+    }
+  }
+
+  /** docs/develop/sqs.md: a moved message of a standard queue can expire late. */
+  onSwept(skippedMs: number): void {
+    const lateMs = this.isFifo ? 0 : LOG_PERIOD_MS
+    for (const one of this.open()) {
+      one.isExpired = skippedMs - one.sent.skippedMs >= (this.periodMs ?? Infinity) + lateMs
+    }
   }
 
   /** A handle counts until its message is received again or deleted. */

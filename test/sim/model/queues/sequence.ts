@@ -16,6 +16,8 @@ const KEYS = 4
 const DELAY_MS = 1_000
 /** Timers are due within this time of their delivery time. */
 const TIMER_MS = 1_100
+/** An expired message is gone after this time. */
+const EXPIRY_MS = 11_000
 const MAX_ATTEMPTS = 20
 const FINAL_ROUNDS = 60
 /** docs/operate/doctor.md: `groupBehind` after 10 min. */
@@ -56,12 +58,27 @@ export class QueuesSequence {
     await this.#finish()
   }
 
-  async #create({ name, isFifo }: Queue): Promise<void> {
+  async #create(queue: Queue): Promise<void> {
+    await this.#cluster.administer(`updateTopic -t ${queue.name} -r 1 -w 1`)
+    await this.#configure(queue)
+  }
+
+  async #configure({ name, isFifo, periodMs, delayMs }: Queue): Promise<void> {
     const order = isFifo ? ',+order.level=key -o true' : ''
-    await this.#cluster.administer(`updateTopic -t ${name} -r 1 -w 1`)
+    const periods =
+      periodMs === undefined
+        ? ''
+        : `,+sqs.retention.seconds=${periodMs / 1_000},+sqs.delay.seconds=${delayMs / 1_000}`
     await this.#cluster.administer(
-      `updateSubGroup -g ${name} --attributes +sqs.topic=${name}${order}`,
+      `updateSubGroup -g ${name} --attributes +sqs.topic=${name}${periods}${order}`,
     )
+  }
+
+  /** `set QUEUE days=N [delay=SECONDS]`, before the first send. */
+  async #set(queue: Queue, step: Step): Promise<void> {
+    queue.periodMs = step.number('days', 4) * 24 * HOUR_MS
+    queue.delayMs = step.number('delay', 0) * 1_000
+    await this.#configure(queue)
   }
 
   async #step(step: Step): Promise<void> {
@@ -84,7 +101,8 @@ export class QueuesSequence {
       resume: () => Promise.all([...this.#paused].map((one) => this.#setPaused(one, false))),
       grow: () => cluster.administer('updateTopic -t jobs -r 2 -w 2'),
       skip: async () => this.#skip(1_000 * Number(step.word(0))),
-      age: () => this.#age(),
+      set: () => this.#set(queue, step),
+      age: () => this.#age(broker, step),
       wait: () => cluster.loop.pass(Number(step.word(0))),
       check: () => this.#check(),
     }
@@ -102,34 +120,52 @@ export class QueuesSequence {
     return { fromMs, toMs: this.#cluster.loop.nowMs, skippedMs: this.#skippedMs }
   }
 
-  /** `send QUEUE count=N key=K [id=NAME] [delayed]`. A failed call is repeated. */
+  /** `send QUEUE count=N key=K [id=NAME] [delayed] [together]` */
   async #send(queue: Queue, broker: Broker, step: Step): Promise<void> {
-    const { loop } = this.#cluster
-    for (let at = 0; at < step.number('count', 1); at++) {
-      const name = `m${this.#sentCount++}`
-      const [id, fromMs, isDelayed] = [`id-${name}`, loop.nowMs, step.has('delayed')]
+    const count = step.number('count', 1)
+    const perCall = step.has('together') ? count : 1
+    for (let at = 0; at < count; at += perCall) {
       const key = queue.isFifo ? `key${(step.number('key', 0) + (at >> 1)) % KEYS}` : undefined
+      const names = Array.from({ length: perCall }, () => `m${this.#sentCount++}`)
+      await this.#sendCall(queue, broker, step, names, key)
+    }
+  }
+
+  /** A failed call is repeated. */
+  async #sendCall(
+    queue: Queue,
+    broker: Broker,
+    step: Step,
+    names: readonly string[],
+    key: string | undefined,
+  ): Promise<void> {
+    const { loop } = this.#cluster
+    const [fromMs, hasTimer] = [loop.nowMs, step.has('delayed')]
+    const all = names.map((name) => {
       const deduplicationId = key && `${key}-${step.option('id', name)}`
-      const deliveryTimestamp = isDelayed ? Date.now() + DELAY_MS : undefined
-      const system = { messageId: id, messageGroup: key, deduplicationId, deliveryTimestamp }
-      for (let attempt = 1; ; attempt++) {
-        const stored =
-          broker.leader && (await this.#worker.send(broker.address, queue, name, system))
-        if (stored === undefined) {
-          ensure(attempt < MAX_ATTEMPTS, `the send of ${name} keeps failing`)
-          await loop.pass(500)
-          continue
-        }
-        const sent = this.#spanFrom(fromMs)
-        const latestMs = this.#paused.size > 0 ? Infinity : sent.toMs + DELAY_MS + TIMER_MS
-        const hiddenUntil = isDelayed ? ([fromMs, latestMs] as const) : ([0, 0] as const)
-        const state = { hiddenUntil, handles: [], isDelayed, isUnsure: attempt > 1 && !key }
-        // Only a key can lead to another broker group.
-        const owner = stored.broker ?? broker.name
-        const message = { name, id, broker: owner, key, deduplicationId, sent, ...state }
-        queue.onSent(message, stored.id)
-        break
-      }
+      const deliveryTimestamp = hasTimer ? Date.now() + DELAY_MS : undefined
+      const messageId = `id-${name}`
+      return { name, system: { messageId, messageGroup: key, deduplicationId, deliveryTimestamp } }
+    })
+    const send = async () => broker.leader && (await this.#worker.send(broker.address, queue, all))
+    let [stored, attempt] = [await send(), 1]
+    for (; stored === undefined; stored = await send()) {
+      ensure(++attempt <= MAX_ATTEMPTS, `the send of ${names} keeps failing`)
+      await loop.pass(500)
+    }
+    const sent = this.#spanFrom(fromMs)
+    const isDelayed = hasTimer || queue.delayMs > 0
+    const lateMs = hasTimer ? DELAY_MS + TIMER_MS : queue.delayMs
+    const latestMs = this.#paused.size > 0 ? Infinity : sent.toMs + lateMs
+    const hiddenUntil = isDelayed
+      ? ([fromMs + queue.delayMs, latestMs] as const)
+      : ([0, 0] as const)
+    for (const [at, { name, system }] of all.entries()) {
+      // Only a key can lead to another broker group.
+      const { id = '', broker: owner = broker.name } = stored[at] ?? {}
+      const { messageId, deduplicationId } = system
+      const state = { hiddenUntil, handles: [], isDelayed, isUnsure: attempt > 1 && !key }
+      queue.onSent({ name, id: messageId, broker: owner, key, deduplicationId, sent, ...state }, id)
     }
   }
 
@@ -214,14 +250,14 @@ export class QueuesSequence {
   }
 
   async #use(queue: Queue, message: Message, handle: string, byMs?: number): Promise<void> {
+    // The gateway rejects a handle after 12 hours.
+    if (message.handles.indexOf(handle) < (message.agedHandleCount ?? 0)) return
     const { brokers, loop } = this.#cluster
     const { address } = brokers.find(({ name }) => name === message.broker) as Broker
     const fromMs = loop.nowMs
     const isAccepted = await this.#worker.use(address, queue, handle, byMs)
     if (byMs === undefined) queue.onDeleted(message, handle, isAccepted, this.#spanFrom(fromMs))
-    else if (queue.onUsed(message, handle, isAccepted))
-      message.hiddenUntil = [fromMs + byMs, loop.nowMs + byMs]
-    else ensure(!isAccepted || message.isUnsure, `an old handle extends ${message.name}`)
+    else queue.onExtended(message, handle, isAccepted, [fromMs + byMs, loop.nowMs + byMs])
   }
 
   async #notify(queue: Queue): Promise<void> {
@@ -242,7 +278,9 @@ export class QueuesSequence {
       ?.handles.at(-1)
     const results = [
       await intruder.receive(broker, queue, wanted),
-      await intruder.send(broker.address, queue, 'foreign', { messageId: 'foreign' }),
+      await intruder.send(broker.address, queue, [
+        { name: 'foreign', system: { messageId: 'foreign' } },
+      ]),
       handle && (await intruder.use(broker.address, queue, handle)),
     ]
     ensure(!results.some(Boolean), `a user without permission uses ${queue.name}`)
@@ -291,8 +329,8 @@ export class QueuesSequence {
     for (const queue of this.#queues) queue.onSkipped()
   }
 
-  /** Retention deletes all that was sent so far. */
-  async #age(): Promise<void> {
+  /** All that was sent so far outlives the log's period. `amid=HOW`: a leader ends meanwhile. */
+  async #age(broker: Broker, step: Step): Promise<void> {
     const { brokers, loop } = this.#cluster
     const request = sendRequest('Filler', FILLER, { c: 'TBW102', d: 1, i: '' })
     for (const { address } of brokers) {
@@ -300,10 +338,18 @@ export class QueuesSequence {
         await this.#worker.client.ask(address, request)
       }
     }
-    for (const one of this.#queues.flatMap((queue) => queue.open())) one.mayBeExpired = true
     this.#hasAged = true
     this.#skip(80 * HOUR_MS)
+    for (const queue of this.#queues) queue.onAged(this.#skippedMs)
+    const how = step.option('amid')
+    // A move that a failover interrupts can repeat the messages of a standard queue.
+    for (const one of how ? (this.#queues[0] as Queue).open(broker.name) : []) one.isUnsure = true
+    if (how) await broker.failOver(how, 3 * CLEAN_INTERVAL_MS * this.#cluster.random())
     await loop.pass(8 * CLEAN_INTERVAL_MS)
+    if (this.#queues.every(({ periodMs }) => periodMs === undefined) || this.#paused.size > 0)
+      return
+    await loop.pass(EXPIRY_MS)
+    for (const queue of this.#queues) queue.onSwept(this.#skippedMs)
   }
 
   async #check(): Promise<void> {
@@ -342,6 +388,7 @@ export class QueuesSequence {
           isSure(one) &&
           one.handles.length === 0 &&
           !one.isDelayed &&
+          one.agedHandleCount === undefined &&
           isOld(one, BEHIND_MS + loop.nowMs - fromMs),
       )
       const isReported = own.some(({ kind }) => kind === 'groupBehind')

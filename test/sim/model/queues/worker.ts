@@ -20,13 +20,15 @@ export class Worker {
     this.client = new Client(cluster, name, credentials)
   }
 
+  /** In one call. Undefined also if any message has failed. */
   async send(
     address: string,
     { name }: Queue,
-    body: string,
-    systemProperties: ProtoDraft<'SystemProperties'>,
-  ): Promise<{ id: string; broker: string | undefined } | undefined> {
-    const messages = [{ topic: { name }, systemProperties, body: Buffer.from(body) }]
+    all: readonly { name: string; system: ProtoDraft<'SystemProperties'> }[],
+  ): Promise<{ id: string; broker: string | undefined }[] | undefined> {
+    const messages = all.map((one) => {
+      return { topic: { name }, systemProperties: one.system, body: Buffer.from(one.name) }
+    })
     const request = framed('SendMessageRequest', { messages })
     const [response] = await this.client.call(
       address,
@@ -34,8 +36,10 @@ export class Worker {
       request,
       'SendMessageResponse',
     )
-    const entry = response?.status.code === GrpcCode.OK ? response.entries[0] : undefined
-    return entry && { id: entry.messageId, broker: TRANSACTION_ID.exec(entry.transactionId)?.[2] }
+    if (response?.status.code !== GrpcCode.OK) return undefined
+    return response.entries.map(({ messageId, transactionId }) => {
+      return { id: messageId, broker: TRANSACTION_ID.exec(transactionId)?.[2] }
+    })
   }
 
   async receive(broker: Broker, { name }: Queue, wanted: Wanted): Promise<Delivery[] | undefined> {

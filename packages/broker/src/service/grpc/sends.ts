@@ -24,7 +24,12 @@ import { sendNeeds } from '../access/api.ts'
 import { topicNeed } from '../common/context/authorize.ts'
 import { respondLater } from '../common/context/failures.ts'
 import { isLiteName, isLiteParent } from '../common/topics/lite-names.ts'
-import { readRecallHandle, type StoredSend } from '../producing/api.ts'
+import {
+  JointAppend,
+  type PendingSend,
+  readRecallHandle,
+  type StoredSend,
+} from '../producing/api.ts'
 import {
   acceptsSends,
   type BrokerGroup,
@@ -99,6 +104,7 @@ function readMessages(call: GrpcCall): SentMessage[] {
   checkTopicName(topic)
   const { settings, clock } = call.context
   const { maxMessageSize, timerMaxDelaySec } = settings
+  checkDeduplicated(messages)
   return messages.map((message) => {
     const { deliveryTimestamp = 0, liteTopic } = message.systemProperties
     if (message.topic.name !== topic) {
@@ -119,17 +125,21 @@ function readMessages(call: GrpcCall): SentMessage[] {
       const text = 'a lite topic name may contain only letters, digits, - and _'
       throw new GrpcError(GrpcCode.ILLEGAL_LITE_TOPIC, text)
     }
-    if (message.systemProperties.deduplicationId !== '') checkDeduplicated(message, messages.length)
     return readMessage(message)
   })
 }
 
-/** A lookup may overtake an earlier one, so the messages of one call would lose their order. */
-function checkDeduplicated({ systemProperties: system }: Proto<'Message'>, count: number): void {
-  const isPlain = !system.deliveryTimestamp && system.messageType !== MessageType.TRANSACTION
-  if (count === 1 && isPlain && /^[!-~]{1,128}$/.test(system.deduplicationId)) return
+/** The second message with an id would wait for the first, and that for their joint append. */
+function checkDeduplicated(messages: readonly Proto<'Message'>[]): void {
+  if (messages.every(({ systemProperties }) => systemProperties.deduplicationId === '')) return
+  const ids = new Set<string>()
+  for (const { systemProperties: system } of messages) {
+    const isPlain = !system.deliveryTimestamp && system.messageType !== MessageType.TRANSACTION
+    if (isPlain && /^[!-~]{1,128}$/.test(system.deduplicationId)) ids.add(system.deduplicationId)
+  }
+  if (ids.size === messages.length) return
   const text =
-    'a deduplication id has 1 to 128 visible ASCII characters, and its call one message without a delay or a transaction'
+    'in a call with deduplication ids, each message needs its own, of 1 to 128 visible ASCII characters, and has no delay or transaction'
   throw new GrpcError(GrpcCode.BAD_REQUEST, text)
 }
 
@@ -169,8 +179,8 @@ function store(
   const { context, request } = call
   const first = messages[0] as SentMessage
   const [topic, firstKey] = [first.topic, keyOf(first)]
-  const deduplicationId = first.properties.get(PropertyName.DEDUPLICATION_ID)
-  if (deduplicationId && call.operations.sqsQueues.leading?.hasTopic(topic) === false) {
+  const hasIds = first.properties.has(PropertyName.DEDUPLICATION_ID)
+  if (hasIds && call.operations.sqsQueues.leading?.hasTopic(topic) === false) {
     const reason = `a deduplication id needs an SQS queue, and ${topic} has none on ${context.settings.brokerName}`
     throw new GrpcError(GrpcCode.BAD_REQUEST, reason)
   }
@@ -178,9 +188,11 @@ function store(
   context.quotas.checkSend(topic, request)
   const entries: SendResult[] = []
   let waiting = messages.length
+  const joint = hasIds && waiting > 1 ? new JointAppend(context, waiting) : undefined
   const finish = (place: number, result: SendResult): void => {
     entries[place] = result
     if (result.status !== OK) call.noteFailure(result.status)
+    joint?.end(place, result.status === OK)
     waiting -= 1
     if (waiting > 0) return
     const status = commonStatus(entries.map((entry) => entry.status))
@@ -191,7 +203,8 @@ function store(
     call.respond(framed('SendMessageResponse', { status, entries }), ext)
   }
   for (const [place, sent] of messages.entries()) {
-    const { id, body, sysFlag, properties } = sent
+    const { id, body, properties } = sent
+    const deduplicationId = properties.get(PropertyName.DEDUPLICATION_ID)
     const origin = call.origin(RequestCode.SEND_MESSAGE, (failure) => {
       finish(place, { status: statusOf(failure), messageId: id })
     })
@@ -202,23 +215,30 @@ function store(
     const key = keyOf(sent)
     const queues = context.topics.get(topic)?.writeQueueNums ?? DEFAULT_QUEUES
     const chosen = key === firstKey ? queueId : undefined
-    const header = {
-      producerGroup: topic,
-      topic,
-      defaultTopic: SystemTopic.AUTO_CREATE_TOPIC_KEY,
-      defaultTopicQueueNums: DEFAULT_QUEUES,
-      queueId: key === undefined ? ANY_QUEUE : (chosen ?? consistentHash(key, queues)),
-      sysFlag,
-      bornTimestampMs: sent.bornMs || context.clock.wallMs(),
-      flag: 0,
-      reconsumeTimes: 0,
-      maxReconsumeTimes: undefined,
-      batch: false,
-    }
+    const ownQueueId = key === undefined ? ANY_QUEUE : (chosen ?? consistentHash(key, queues))
+    const send = headerOf(sent, ownQueueId, context.clock.wallMs())
     const { ticket } = origin
     const { version } = request
-    const pending = { send: header, ticket, version, body, properties, onStored, deduplicationId }
+    const append = joint?.appendAt(place)
+    const pending = { send, ticket, version, body, properties, onStored, deduplicationId, append }
     respondLater(context, ticket, () => context.producing.send(pending, origin))
+  }
+}
+
+function headerOf(sent: SentMessage, queueId: number, wallMs: number): PendingSend['send'] {
+  const { topic, sysFlag, bornMs } = sent
+  return {
+    producerGroup: topic,
+    topic,
+    defaultTopic: SystemTopic.AUTO_CREATE_TOPIC_KEY,
+    defaultTopicQueueNums: DEFAULT_QUEUES,
+    queueId,
+    sysFlag,
+    bornTimestampMs: bornMs || wallMs,
+    flag: 0,
+    reconsumeTimes: 0,
+    maxReconsumeTimes: undefined,
+    batch: false,
   }
 }
 

@@ -4,14 +4,18 @@ import { RequestCode as Code, DEDUPLICATION_MS, ResponseCode } from '@ringledger
 import { defaultTopicConfig, ENDLESS_RETRIES } from '@ringledger/store/state'
 import { proto } from '../../../../grpc/src/rocketmq/schema.ts'
 import { GrpcCode } from '../../../../grpc/src/rocketmq/status.ts'
+import { TestBroker } from '../broker-agent-fake.ts'
 import { injectDefect } from '../common/messages/defect-fake.ts'
 import { consumerGroupLag } from '../consuming/backlog/consumer-lag-fake.ts'
 import { OFFSETS_FLUSH_MS } from '../consuming/groups/offsets/offsets.ts'
 import { failOver } from '../consuming/pop/order/key-client-fake.ts'
-import { popLeader } from '../consuming/pop/pop-client-fake.ts'
+import { pop, popLeader, texts } from '../consuming/pop/pop-client-fake.ts'
+import { AGING, expire, grow } from '../storage/retention/aging-log-fake.ts'
+import { outlive } from '../storage/retention/moves-fake.ts'
 import { postCall } from './grpc-client-fake.ts'
 
 const TIMEOUT_MS = 10_000
+const PERIOD_SECONDS = 3_600
 const NAMES = { group: { name: 'G' }, topic: { name: 'T' } }
 const { OK, INVALID_RECEIPT_HANDLE: INVALID } = GrpcCode
 const KINDS = {
@@ -97,6 +101,30 @@ function assertLag(broker, ready, inflight) {
   assert.deepEqual(consumerGroupLag(broker.agent.context, 'G'), expected)
 }
 
+function set(broker, kind, name, value) {
+  assert.equal(configure(broker, { [`+${name}`]: String(value) }, KINDS[kind]).code, 0)
+}
+
+function agingQueue(t, bodies, kind) {
+  const broker = new TestBroker({ ...AGING, channelExpiredTimeout: 1e9 }, 2 ** 27).lead()
+  t.after(() => broker.close())
+  broker.agent.context.topics.create(defaultTopicConfig('T', 1), () => {})
+  broker.run()
+  create(broker, kind)
+  set(broker, kind, 'sqs.retention.seconds', PERIOD_SECONDS)
+  for (const body of bodies.split(' ')) send(broker, body)
+  return broker
+}
+
+function accountOf(broker) {
+  const request = { code: Code.GET_MESSAGE_ACCOUNTING, ext: { consumerGroup: 'G' } }
+  return JSON.parse(broker.request(request).body).topics.find(({ topic }) => topic === 'T')
+}
+
+function bodiesForOthers(broker) {
+  return texts(pop(broker, { consumerGroup: 'H', initMode: 0 }))
+}
+
 function notice(broker, kind, pollTime = 0) {
   const names = { consumerGroup: 'G', topic: 'T', requiresQueue: 'true' }
   const ext = { ...names, pollTime: String(pollTime), order: String(kind === 'FIFO') }
@@ -120,7 +148,8 @@ for (const kind of Object.keys(KINDS)) {
       send(broker, 'e0')
       const [again] = receive(broker, 1)
       assert.equal(attempts([again]), 'a0:2')
-      assert.deepEqual([remove(broker, a), extend(broker, a, 0)], [INVALID, INVALID])
+      assert.equal(remove(broker, a), INVALID)
+      assert.equal(extend(broker, a, TIMEOUT_MS), kind === 'FIFO' ? INVALID : OK)
       if (kind === 'FIFO') {
         assert.equal(remove(broker, b), INVALID, 'a late delete needs an extension first')
         assert.equal(extend(broker, b, 1_000), OK)
@@ -130,7 +159,8 @@ for (const kind of Object.keys(KINDS)) {
       assertLag(broker, 2, 2)
       happen(broker)
       assert.equal(attempts(receive(broker)), 'd0:2 e0:1')
-      assert.deepEqual([extend(broker, b, 1), extend(broker, d, 1)], [INVALID, INVALID])
+      assert.equal(extend(broker, b, 1), INVALID)
+      assert.equal(extend(broker, d, TIMEOUT_MS), kind === 'FIFO' ? INVALID : OK)
       assert.deepEqual([remove(broker, c), remove(broker, again)], [OK, OK])
       assertLag(broker, 0, 2)
     })
@@ -174,27 +204,72 @@ for (const kind of Object.keys(KINDS)) {
     })
   }
 
-  for (const receives of [1, 5]) {
-    test(`${kind}: the retention period counts from the send, after ${receives} receives`, (t) => {
+  for (const [owner, receives] of [
+    ['topic', 1],
+    ['topic', 5],
+    ['queue', 0],
+    ['queue', 1],
+    ['queue', 5],
+  ]) {
+    test(`${kind}: the ${owner}'s period counts from the send, after ${receives} receives`, (t) => {
       const broker = queue(t, 'a0', kind)
       const ext = { topic: 'T', readQueueNums: '1', writeQueueNums: '1', perm: '6' }
       const attributes = '+retention.time=60s'
       const request = { code: Code.UPDATE_AND_CREATE_TOPIC, ext: { ...ext, attributes } }
-      assert.equal(broker.request(request).code, 0)
+      if (owner === 'topic') assert.equal(broker.request(request).code, 0)
+      else set(broker, kind, 'sqs.retention.seconds', 60)
       for (let attempt = 1; attempt <= receives; attempt++) {
         assert.equal(attempts(receive(broker)), `a0:${attempt}`)
         broker.advance(TIMEOUT_MS)
       }
       failOver(broker)
-      send(broker, 'b0')
       broker.advance(55_000 - receives * TIMEOUT_MS)
+      send(broker, 'b0')
       assertLag(broker, 2, 0)
       for (let step = 0; step < 3; step++) broker.advance(5_000)
       assertLag(broker, 1, 0)
       assert.equal(attempts(receive(broker)), 'b0:1')
-      const accounting = { code: Code.GET_MESSAGE_ACCOUNTING, ext: { consumerGroup: 'G' } }
-      const { topics } = JSON.parse(broker.request(accounting).body)
-      assert.equal(topics.find(({ topic }) => topic === 'T').expired, 1)
+      assert.equal(accountOf(broker).expired, 1)
+      assert.deepEqual(bodiesForOthers(broker), owner === 'topic' ? ['b0'] : ['a0', 'b0'])
+    })
+  }
+
+  for (const [event, happen] of Object.entries({ 'no failover': () => {}, failovers: failOver })) {
+    test(`${kind}, ${event}: waiting messages keep no old log, and expire on time`, (t) => {
+      const broker = agingQueue(t, 'a0 b0 a1 c0', kind)
+      const firstMs = broker.clock.wallMs()
+      const before = receive(broker, 3)
+      assert.equal(
+        remove(broker, before.find(({ text }) => text === 'b0') ?? receive(broker, 1)[0]),
+        OK,
+      )
+      for (const body of ['a2', 'a3']) {
+        outlive(broker)
+        happen(broker)
+        send(broker, body)
+      }
+      assertLag(broker, 5, 0)
+      const all = [...receive(broker), ...receive(broker)]
+      const expected = kind === 'FIFO' ? 'a0:2 a1:2 c0:1 a2:1' : 'a0:2 a1:2 a2:1 a3:1 c0:1'
+      if (kind !== 'FIFO') all.sort((left, right) => left.text.localeCompare(right.text))
+      assert.equal(attempts(all), expected)
+      assert.equal(all[0].firstDeliveryTimestamp, firstMs)
+      if (kind === 'FIFO')
+        assert.deepEqual(
+          all.map((one) => one.queueOffset),
+          [0, 2, 3, 4],
+        )
+      broker.advance(TIMEOUT_MS)
+      outlive(broker)
+      broker.advance(firstMs + PERIOD_SECONDS * 1_000 - broker.clock.wallMs() + 1_000)
+      for (let step = 0; step < 3; step++) broker.advance(5_000)
+      assert.deepEqual(
+        receive(broker)
+          .map(({ text }) => text)
+          .sort(),
+        ['a2', 'a3'],
+      )
+      assert.equal(accountOf(broker).expired, 3)
     })
   }
 
@@ -441,6 +516,7 @@ test('a send that cannot be deduplicated is rejected', (t) => {
     codeOf(messageOf('a0', { deduplicationId: 'x'.repeat(129) })),
     codeOf(messageOf('a0', { ...once, deliveryTimestamp: broker.clock.wallMs() + 1_000 })),
     codeOf(messageOf('a0'), messageOf('a1', once)),
+    codeOf(messageOf('a0', once), messageOf('a1', once)),
   ]
   configure(broker, { '-sqs.topic': '' })
   codes.push(codeOf(messageOf('a0', once)))
@@ -521,4 +597,104 @@ test('a short poll that waits for the replay of a new leader gets timed-out mess
   assert.equal(context.openWork().pop.checkpoints, undefined, 'the replay is in progress')
   assert.equal(deleted()[0].status.code, OK)
   assert.equal(attempts(messagesIn(received())), 'a0:2')
+})
+
+test('a message group waits for its moved messages, and others pass one that fails', (t) => {
+  const broker = agingQueue(t, 'a0', 'FIFO')
+  outlive(broker)
+  for (const body of ['a1', 'b0']) send(broker, body)
+  let other = ''
+  for (let turn = 0; other === ''; turn++) {
+    assert.ok(turn < 50, 'the moved message takes every receive')
+    const [one] = receive(broker, 1)
+    if (one.text === 'a0') assert.equal(extend(broker, one, 0), OK)
+    else other = one.text
+  }
+  assert.equal(other, 'b0')
+  const [moved, ...others] = receive(broker)
+  assert.deepEqual([moved.text, others], ['a0', []])
+  assert.equal(remove(broker, moved), OK)
+  assert.equal(attempts(receive(broker)), 'a1:1')
+})
+
+for (const earlierMoves of [0, 1]) {
+  test(`a failover within move ${earlierMoves + 1} of a FIFO queue repeats no message`, (t) => {
+    const broker = agingQueue(t, 'a0 a1 b0', 'FIFO')
+    if (earlierMoves > 0) outlive(broker)
+    const { offsets } = broker.agent.context
+    // No offset reaches the log after the copies.
+    offsets.pinnedGroup = 'G'
+    grow(broker, 4)
+    expire(broker)
+    assert.equal(broker.store.queues.maxOffset('%RETRY%G_T', 0), 3 * (earlierMoves + 1))
+    offsets.pinnedGroup = undefined
+    failOver(broker)
+    assertLag(broker, 3, 0)
+    assert.equal(attempts(receive(broker)), 'a0:1 a1:1 b0:1')
+  })
+}
+
+for (const [event, happen] of Object.entries({ 'no failover': () => {}, 'a failover': failOver })) {
+  test(`${event}: a FIFO queue's delay hides each message from its send on`, (t) => {
+    const broker = queue(t, '', 'FIFO')
+    set(broker, 'FIFO', 'sqs.delay.seconds', 8)
+    send(broker, 'a0')
+    broker.advance(3_000)
+    for (const body of ['a1', 'b0']) send(broker, body)
+    happen(broker)
+    broker.advance(4_000)
+    assert.deepEqual(receive(broker), [])
+    assertLag(broker, 0, 0)
+    assert.deepEqual(bodiesForOthers(broker), ['a0', 'a1', 'b0'])
+    const waiting = poll(broker, 10, 20_000)
+    assert.equal(waiting(), undefined)
+    broker.advance(1_000)
+    assert.equal(attempts(messagesIn(waiting())), 'a0:1')
+    const noticed = notice(broker, 'FIFO', 20_000)
+    assert.equal(noticed(), undefined)
+    set(broker, 'FIFO', 'sqs.delay.seconds', 0)
+    assert.equal(noticed().ext.hasMsg, 'true', 'a change also applies to the waiting messages')
+    assert.equal(attempts(receive(broker)), 'b0:1')
+  })
+}
+
+test('an older handle of a standard queue changes the visibility until the delete', (t) => {
+  const broker = queue(t, 'a0 b0')
+  const handles = []
+  for (let attempt = 1; attempt <= 3; attempt++) {
+    const [a, b] = receive(broker)
+    assert.equal(attempts([a, b]), `a0:${attempt} b0:${attempt}`)
+    handles.push(b)
+    if (attempt < 3) broker.advance(TIMEOUT_MS)
+    else assert.equal(remove(broker, a), OK)
+  }
+  assert.equal(extend(broker, handles[0], 60_000), OK)
+  broker.advance(TIMEOUT_MS)
+  assert.deepEqual(receive(broker), [])
+  assert.equal(extend(broker, handles[1], 0), OK)
+  const [last] = receive(broker)
+  assert.equal(attempts([last]), 'b0:4')
+  assert.equal(remove(broker, last), OK)
+  assert.deepEqual(
+    handles.map((one) => extend(broker, one, 0)),
+    [INVALID, INVALID, INVALID],
+  )
+})
+
+test('the messages of a call are stored in order, and each once', (t) => {
+  const broker = queue(t, '', 'FIFO')
+  const call = (...bodies) => {
+    const messages = bodies.map((body) => messageOf(body, { deduplicationId: body }))
+    const posted = post(broker, 'SendMessage', { messages })
+    return () => posted()[0].entries.map((one) => one.offset)
+  }
+  const calls = [call('a0', 'a1'), call('a1', 'a2', 'a0', 'a3')]
+  assert.deepEqual(
+    calls.map((one) => one()),
+    [
+      [0, 1],
+      [1, 2, 0, 3],
+    ],
+  )
+  assert.equal(attempts(receive(broker)), 'a0:1 a1:1 a2:1 a3:1')
 })

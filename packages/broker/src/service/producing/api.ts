@@ -12,6 +12,8 @@ import { discardAbandoned } from './transactions/abandoned.ts'
 import type { Transactions } from './transactions/transactions.ts'
 
 export { pendingMessages } from './pending/system-queues.ts'
+export { JointAppend } from './send/joint-append.ts'
+export type { PendingSend } from './send/send-request.ts'
 export type { StoredSend } from './send/stored-send.ts'
 export { readRecallHandle } from './timers/timer-message.ts'
 

@@ -44,6 +44,7 @@ const TRACE_CONTEXT = systemProperty(PropertyName.TRACE_CONTEXT)
 const LITE_TOPIC = systemProperty(PropertyName.LITE_TOPIC)
 const PRIORITY = systemProperty(PropertyName.PRIORITY)
 const PREPARED = systemProperty(PropertyName.TRANSACTION_PREPARED)
+const MOVED_FROM = systemProperty(PropertyName.MOVED_FROM)
 const FIRST_POP = systemProperty(PropertyName.FIRST_POP_TIME)
 const DEDUPLICATION_ID = systemProperty(PropertyName.DEDUPLICATION_ID)
 const DEAD_TOPIC = systemProperty(PropertyName.DLQ_ORIGIN_TOPIC)
@@ -143,7 +144,12 @@ function writeSystemProperties(
   writeProperty(writer, SYSTEM.messageGroup, message, GROUP)
   writer.int(SYSTEM.deliveryAttempt, delivery?.attempt ?? addToCount(message.reconsumeTimes, 1))
   if (delivery !== undefined) writer.time(SYSTEM.invisibleDuration, delivery.invisibleMs)
-  writer.int(SYSTEM.queueOffset, message.queueOffset).int(SYSTEM.queueId, message.queueId)
+  // The sequence number of a FIFO queue's message outlasts its move.
+  const isMoved = message.has(MOVED_FROM) && isRetryTopic(message.topicName)
+  const offset = isMoved
+    ? Number.parseInt(message.text(MOVED_FROM) ?? '', 10) || 0
+    : message.queueOffset
+  writer.int(SYSTEM.queueOffset, offset).int(SYSTEM.queueId, message.queueId)
   if (delivery !== undefined) writeHandle(writer, delivery, message.physicalOffset)
   const deliverAtMs = Number(message.text(DELIVER_MS) ?? 0)
   if (deliverAtMs > 0) writer.time(SYSTEM.deliveryTimestamp, validTimeMs(deliverAtMs))

@@ -69,6 +69,7 @@ function retentionAdvice(facts: ClusterFacts, { broker, topic, expiry }: Account
     return `remove the topic's own retention period: ${attributeCommand(facts, broker, topic, '-retention.time')}`
   }
   const raise = `raise the retention period from ${durationText(periodMs / 1_000)}`
+  if (expiry?.isOfQueue) return `${raise}: it is the SQS queue's MessageRetentionPeriod`
   if (!beyondLogMs) return `${raise}: ${settingCommand(broker, 'fileReservedTime', '<hours>')}`
   const attribute = beyondLogMs < 0 ? 'retention.time' : 'tiered.retention.time'
   return `${raise}: ${attributeCommand(facts, broker, topic, `+${attribute}=<hours>h`)}`

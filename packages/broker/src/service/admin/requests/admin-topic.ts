@@ -13,7 +13,6 @@ import {
   requireExt,
   type TopicFilterType,
 } from '@ringledger/protocol'
-import { keepsUnconsumed } from '@ringledger/settings'
 import {
   isSharedStatic,
   onlyRemovedRanges,
@@ -110,7 +109,6 @@ function checkRetention(
   const { fileReservedTime } = settings
   const hours = Math.ceil((retentionMs({ attributes }) ?? 0) / HOUR_MS)
   if (hours <= fileReservedTime) return
-  if (attributes['retention.scope'] === 'unconsumed' && keepsUnconsumed(settings)) return
   throw invalid(
     `the attribute retention.time=${attributes['retention.time']} is rejected: the log's ` +
       `retention period is ${fileReservedTime} hours. To extend it for all topics, set ` +

@@ -50,7 +50,6 @@ export const TOPIC_RULES: ReadonlyMap<string, AttributeRule> = new Map([
   ['lite.topic.expiration', { changeable: true, problem: expirationProblem }],
   // These are RingLedger extensions.
   ['retention.time', { changeable: true, problem: retentionProblem }],
-  ['retention.scope', { changeable: true, problem: oneOf('unconsumed') }],
   [HISTORY_RETENTION, { changeable: true, problem: retentionProblem }],
   ['store.once', { changeable: true, problem: oneOf('true', 'false') }],
   [SENDS_PAUSED, { changeable: true, problem: oneOf('starting', 'true') }],

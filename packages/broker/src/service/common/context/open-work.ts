@@ -45,6 +45,8 @@ export interface UnfinishedMessage {
 
 /** The read-only part of a `KeyWindow`. In key order, messages above the consumer offset finish. */
 export interface OpenWindow {
+  /** The first offset that it has not looked at. */
+  readonly cursor: number
   isFinished(offset: number): boolean
   /** Counts only messages that the consumer offset has not passed. */
   finishedIn(fromOffset: number, toOffset: number): number

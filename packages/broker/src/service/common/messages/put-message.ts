@@ -115,6 +115,7 @@ export function encodeOutgoing(
  */
 const DISPENSABLE = [
   PropertyName.FIRST_STORE_TIME,
+  PropertyName.MOVED_FROM,
   PropertyName.TIMER_ENQUEUE_MS,
   PropertyName.TIMER_DEQUEUE_MS,
   PropertyName.MSG_REGION,

@@ -74,7 +74,7 @@ const ROUTE = [
 ]
 
 /** They hold only in its own queue. */
-const OF_DEAD_LETTER = [Name.FIRST_STORE_TIME, Name.CONSUMED_BY, Name.FAILURE_REASON]
+const OF_OWN_QUEUE = [Name.FIRST_STORE_TIME, Name.MOVED_FROM, Name.CONSUMED_BY, Name.FAILURE_REASON]
 
 const ATTEMPTS = [
   ...[Name.RECONSUME_TIME, Name.MAX_RECONSUME_TIMES],
@@ -176,7 +176,7 @@ function unstampedCopy(original: MessageView, target: RetryTarget, rule: Rule): 
   copy.sysFlag &= ~rule.clearedFlags
   copy.reconsumeTimes = rule.attempts(original)
   for (const name of rule.dropped) copy.properties.delete(name)
-  for (const name of OF_DEAD_LETTER) copy.properties.delete(name)
+  for (const name of OF_OWN_QUEUE) copy.properties.delete(name)
   return copy
 }
 

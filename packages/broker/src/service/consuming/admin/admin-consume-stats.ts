@@ -66,6 +66,8 @@ function progressOf(
     const lastMs = stored > 0 ? keptStoreTimeAt(context, queue, stored - 1) : 0
     const oldest = withLag && queue ? oldestUnconsumed(context, queue, group) : undefined
     const oldestTimestamp = oldest === undefined ? -1 : keptStoreTimeAt(context, queue, oldest)
+    const { bounds } = context.offsets
+    const delayed = withLag && queue ? queue.maxOffset - bounds.visibleTo(context, queue, group) : 0
     const progress = {
       brokerOffset: queue?.maxOffset ?? 0,
       consumerOffset,
@@ -73,6 +75,7 @@ function progressOf(
       pullOffset: Math.max(context.offsets.pullOffset(topic, group, queueId), consumerOffset),
       ...(withLag && { lag: queueLag(context, topic, group, queueId) }),
       ...(oldestTimestamp > 0 && { oldestTimestamp }),
+      ...(delayed > 0 && { delayed }),
     }
     return [messageQueue(context, topic, queueId), progress] as const
   })

@@ -78,7 +78,8 @@ export function queueLag(
 /** Without the retries that have not reached the queue yet. */
 export function storedLag(context: LagContext, queue: QueueView, group: string): ConsumerLag {
   const { clock, offsets, openWork } = context
-  const { topic, queueId, maxOffset } = queue
+  const { topic, queueId } = queue
+  const maxOffset = offsets.bounds.visibleTo(context, queue, group)
   const next = nextOffset(context, queue, group)
   const pulled = Math.min(offsets.pullOffset(topic, group, queueId), maxOffset)
   let poppedBelow = 0

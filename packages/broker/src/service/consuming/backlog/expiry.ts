@@ -1,5 +1,5 @@
 /** How long retention still keeps a consumer group's unconsumed messages. */
-import type { Expiry } from '@ringledger/protocol'
+import { type Expiry, sqsRetentionMsOf, sqsTopicOf } from '@ringledger/protocol'
 import { keepsUnconsumed } from '@ringledger/settings'
 import { historyRetentionMs, retentionMs, type TopicConfig } from '@ringledger/store/state'
 import type { QueueView } from '../../common/context/store-view.ts'
@@ -24,7 +24,9 @@ export function earlierExpiry(
       ? Number.POSITIVE_INFINITY
       : settings.fileReservedTime
   const config = store.state.topics.get(queue.topic)
-  const periodMs = retentionPeriodMs(hours, config)
+  const ofGroup = store.state.groups.get(group)
+  const ownMs = sqsTopicOf(ofGroup) === queue.topic ? sqsRetentionMsOf(ofGroup) : undefined
+  const periodMs = Math.min(retentionPeriodMs(hours, config), ownMs ?? Number.POSITIVE_INFINITY)
   if (!Number.isFinite(periodMs)) return known
   const leftMs = Math.max(0, Math.min(periodMs, storedMs + periodMs - context.clock.wallMs()))
   if (known !== undefined && known.leftMs <= leftMs) return known
@@ -32,6 +34,7 @@ export function earlierExpiry(
     leftMs,
     retentionMs: periodMs,
     ...(retentionMs(config) === periodMs && { isOfTopic: true }),
+    ...(ownMs === periodMs && { isOfQueue: true }),
   }
 }
 

@@ -12,13 +12,13 @@ import { type Response, SUCCESS } from '../../common/context/request.ts'
 import { appendFailure } from '../../common/messages/put-message.ts'
 import type { Needs } from '../context.ts'
 import type { OnWritten } from '../groups/revive-queue.ts'
+import type { DueMessages } from './delivery/due-messages.ts'
 import type { PoppedMessage, TimeChange } from './model/ack-request.ts'
 import { Checkpoint, type OpenMarks } from './model/checkpoint.ts'
 import { ORDERED_QUEUE_ID, type Receipt } from './model/receipt.ts'
 import type { OrderedQueues } from './order/ordered-queues.ts'
 import type { CheckpointLog } from './records/checkpoint-log.ts'
 import type { EarlyReceipts } from './records/early-receipts.ts'
-import type { PopPositions } from './records/pop-positions.ts'
 
 /** The response to a receipt that `AckRequests.isVoid`. */
 export const VOID_RECEIPT: { readonly code: number; readonly remark: string } = {
@@ -48,20 +48,20 @@ export class AckRequests {
   readonly #context: AckRequestsContext
   readonly #log: CheckpointLog
   readonly #ordered: OrderedQueues
-  readonly #positions: PopPositions
+  readonly #due: DueMessages
   readonly #early: EarlyReceipts
 
   constructor(
     context: AckRequestsContext,
     log: CheckpointLog,
     ordered: OrderedQueues,
-    positions: PopPositions,
+    due: DueMessages,
     early: EarlyReceipts,
   ) {
     this.#context = context
     this.#log = log
     this.#ordered = ordered
-    this.#positions = positions
+    this.#due = due
     this.#early = early
   }
 
@@ -79,7 +79,7 @@ export class AckRequests {
     const { topic, group, queueId, offset, receipt } = message
     const isInTime = this.#context.clock.wallMs() < receipt.popTimeMs + receipt.invisibleMs
     if (receipt.reviveQueueId !== ORDERED_QUEUE_ID) {
-      const next = this.#positions.next(topic, group, queueId)
+      const next = this.#log.positions.next(topic, group, queueId)
       return isInTime && next >= 0 && offset >= next
     }
     // An orderly receipt is in time until its key is popped again.
@@ -220,7 +220,9 @@ export class AckRequests {
       reviveQueueId: receipt.reviveQueueId,
     }
     if (old === undefined || bit === 0) {
-      this.#reportFinished(message, changed, onChanged, fail)
+      const newest = change.renewedMs === undefined ? this.#due.copies.newestOf(message) : undefined
+      if (newest === undefined) this.#reportFinished(message, changed, onChanged, fail)
+      else this.changeTime(newest, change, onChanged, fail)
       return
     }
     // Splitting off a message adds a checkpoint, and 32 per pop would exceed any limit.

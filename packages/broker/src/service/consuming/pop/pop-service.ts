@@ -24,6 +24,7 @@ import {
 } from '../../common/context/request.ts'
 import { TermOwner, type TermScope } from '../../common/context/term.ts'
 import { DeferredRequests } from '../../common/messages/deferred-requests.ts'
+import type { MovableQueue } from '../../common/messages/moved-messages.ts'
 import { appendFailure } from '../../common/messages/put-message.ts'
 import type { ConsumingContext, Handler } from '../context.ts'
 import type { OnWritten } from '../groups/revive-queue.ts'
@@ -54,6 +55,8 @@ import { PreparedAcks } from './prepared-acks.ts'
 import { CheckpointLog } from './records/checkpoint-log.ts'
 import { EarlyReceipts } from './records/early-receipts.ts'
 import type { PopPositions } from './records/pop-positions.ts'
+import { QueueMoves } from './redelivery/queue-moves.ts'
+import { QueuePeriods } from './redelivery/queue-periods.ts'
 import { Redelivery } from './redelivery/redelivery.ts'
 import { RetryMover } from './redelivery/retry-mover.ts'
 
@@ -70,6 +73,8 @@ interface LeaderState {
   readonly peeks: PeekHandler
   readonly revive: Redelivery
   readonly mover: RetryMover
+  readonly periods: QueuePeriods
+  readonly moves: QueueMoves
   readonly waiting: DeferredRequests
 }
 
@@ -110,6 +115,10 @@ export class PopService extends TermOwner<LeaderState> implements BrokerService 
     const revive = new Redelivery(context, log)
     const tables = { log, ordered, isolation, prefetch, due: revive.due }
     const early = new EarlyReceipts()
+    const { windows } = ordered
+    const periods = new QueuePeriods(context, positions, windows)
+    const moves = new QueueMoves(context, { log, windows, due: revive.due, periods })
+    if (log.isReplayed) moves.restore()
     return {
       log,
       early,
@@ -118,17 +127,20 @@ export class PopService extends TermOwner<LeaderState> implements BrokerService 
       isolation,
       prefetch,
       delivery: new PopDelivery(context, tables, new TopicSource(context, tables)),
-      acks: new AckRequests(context, log, ordered, positions, early),
+      acks: new AckRequests(context, log, ordered, revive.due, early),
       preparedAcks: new PreparedAcks(context, log, ordered),
       peeks: new PeekHandler(context, positions, ordered, revive.due),
       revive,
       mover: new RetryMover(context, positions),
+      periods,
+      moves,
       waiting: new DeferredRequests(context),
     }
   }
 
-  protected override end({ log, early, prefetch, waiting }: LeaderState): void {
+  protected override end({ log, early, prefetch, periods, waiting }: LeaderState): void {
     log.close()
+    periods.close()
     prefetch.close(this.#context.clock.monotonicMs())
     early.end('LEADERSHIP_LOST')
     waiting.proceed()
@@ -149,10 +161,12 @@ export class PopService extends TermOwner<LeaderState> implements BrokerService 
         ordered.restore(log.orderRecovery)
       })
       revive.due.restore()
+      leading.moves.restore()
     }
     ordered.windows.duty(nowMs)
     waiting.proceed()
     if (this.#context.settings.pauseConsumption) return hasRead
+    leading.periods.duty(nowMs)
     const hasMoves = mover.duty(nowMs)
     return revive.duty(nowMs) || hasMoves || hasRead
   }
@@ -160,12 +174,12 @@ export class PopService extends TermOwner<LeaderState> implements BrokerService 
   get nextMs(): number {
     const leading = this.leading
     if (leading === undefined) return Number.POSITIVE_INFINITY
-    const { log, ordered, isolation, prefetch, revive, mover, waiting } = leading
+    const { log, ordered, isolation, prefetch, periods, revive, mover, waiting } = leading
     if (!log.isReplayed) return log.nextMs
     if (waiting.size > 0) return 0
     const nextMs = Math.min(log.nextMs, ordered.windows.nextMs, isolation.nextMs, prefetch.nextMs)
     if (this.#context.settings.pauseConsumption) return nextMs
-    return Math.min(nextMs, revive.nextMs, mover.nextMs)
+    return Math.min(nextMs, revive.nextMs, mover.nextMs, periods.nextMs)
   }
 
   checkInvariants(): void {
@@ -208,6 +222,11 @@ export class PopService extends TermOwner<LeaderState> implements BrokerService 
     }
   }
 
+  /** For `PendingMover`. */
+  movableQueues(): Iterable<MovableQueue | undefined> {
+    return this.leading?.log.isReplayed ? this.leading.moves.queues() : []
+  }
+
   get prefetch(): PrefetchLimit | undefined {
     return this.leading?.prefetch
   }
@@ -246,6 +265,7 @@ export class PopService extends TermOwner<LeaderState> implements BrokerService 
     if (this.leading === undefined) return
     const { log, ordered, positions } = this.leading
     ordered.windows.onRecord(record)
+    this.leading.periods.onRecord(record)
     if (record.kind === 'deleteTopic') {
       positions.forget(({ topic }) => topic === record.topic)
       log.abandon(({ topic }) => topic === record.topic)

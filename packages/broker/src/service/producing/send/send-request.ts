@@ -8,6 +8,7 @@ import {
   requireExt,
 } from '@ringledger/protocol'
 import type { BrokerRequest, Ticket } from '../../common/context/request.ts'
+import type { Append } from './joint-append.ts'
 import type { StoredSend } from './stored-send.ts'
 
 export interface SendRequest {
@@ -44,6 +45,8 @@ export interface PendingSend {
   readonly properties: Map<string, string>
   /** Only from an SQS client. The property alone may be inherited from another message. */
   readonly deduplicationId?: string | undefined
+  /** Set if the message is appended together with the others of its call. */
+  readonly append?: Append | undefined
   /** Gets the result. A failure goes to the ticket. */
   readonly onStored: (stored: StoredSend) => void
 }

@@ -43,6 +43,7 @@ import {
   appendMessage,
   delayLevelOf,
   encodeOutgoing,
+  illegal,
   routeDelayed,
 } from '../../common/messages/put-message.ts'
 import { sendResponse } from '../../common/messages/send-response.ts'
@@ -70,6 +71,8 @@ import { sendBatch } from './send-batch.ts'
 import { sendDeduplicated } from './send-deduplicated.ts'
 import { type PendingSend, readSendRequest, type SendRequest } from './send-request.ts'
 import { type StoredSend, storedResponse } from './stored-send.ts'
+
+type Receiver = Pick<PendingSend, 'ticket' | 'onStored' | 'append'>
 
 const MULTI_TAGS = MessageSysFlag.MULTI_TAGS
 const PREPARED = MessageSysFlag.TRANSACTION_PREPARED_TYPE
@@ -294,7 +297,7 @@ function store(config: TopicConfig, pending: PendingSend, context: ProducingCont
   const { send, ticket, onStored } = pending
   // A send that has waited brings the configuration from before.
   if (isPaused(context.topics.get(config.topicName))) throw pausedTopic(config.topicName, context)
-  const receiver = { ticket, onStored }
+  const receiver = { ticket, onStored, append: pending.append }
   const wantedQueueId = queueIdOf(config, send, ticket, context)
   nameLiteQueue(config, send.batch, pending.properties, context)
   if (send.batch) return sendBatch(config, wantedQueueId, pending, context)
@@ -415,7 +418,7 @@ function stampProperties(
 function append(
   message: OutgoingMessage,
   queueId: number,
-  receiver: Pick<PendingSend, 'ticket' | 'onStored'>,
+  receiver: Receiver,
   context: ProducingContext,
 ): undefined {
   const newLightQueues = context.lightQueues.newNames(message)
@@ -431,7 +434,7 @@ function routeAndAppend(
   message: OutgoingMessage,
   queueId: number,
   newLightQueues: readonly string[],
-  { ticket, onStored }: Pick<PendingSend, 'ticket' | 'onStored'>,
+  { ticket, onStored, append: appendJointly }: Receiver,
   context: ProducingContext,
 ): undefined {
   const uniqueKey = message.properties.get(PropertyName.UNIQ_KEY)
@@ -455,7 +458,13 @@ function routeAndAppend(
     }
   }
   const isRecall = message.topic === SystemTopic.TIMER && isTimerCancellation(message.properties)
-  if (isRecall) cancelTimer(context, message, ticket.connectionId, onDone)
+  if (appendJointly !== undefined) {
+    // These rely on their place among all appends.
+    if (isRecall || places) throw illegal('with a deduplication id, it must be sent alone')
+    const slot = context.topics.slotOf(message.topic, message.queueId)
+    if (slot < 0) throw appendFailure('CLOSED')
+    appendJointly(slot, bytes, onDone)
+  } else if (isRecall) cancelTimer(context, message, ticket.connectionId, onDone)
   else appendMessage(context, message.topic, message.queueId, bytes, onDone, kind)
   places?.take()
 }

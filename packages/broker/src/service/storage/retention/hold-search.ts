@@ -5,6 +5,7 @@
  */
 
 import { shellWord } from '@ringledger/base'
+import { sqsRetentionMsOf } from '@ringledger/protocol'
 import { isPlain, keepsUnconsumed } from '@ringledger/settings'
 import {
   isKeptPositionMaintained,
@@ -127,7 +128,9 @@ export class HoldSearch implements TermService {
     const options = { isWanted: () => true, skipsUnread: true }
     const movable: { position: number; holder: Holder }[] = []
     const sort: OnHold = (position, holder) => {
-      if (holder.kind === 'consumerGroup') hold(position, holder)
+      // The waiting messages of an SQS queue with a period move like dead letters.
+      const isQueue = sqsRetentionMsOf(context.store.state.groups.get(holder.group)) !== undefined
+      if (holder.kind === 'consumerGroup' && !isQueue) hold(position, holder)
       else movable.push({ position, holder })
     }
     const searchedTo = yield* searchHolds(context, holdOf, sort, options)

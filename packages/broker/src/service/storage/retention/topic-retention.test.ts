@@ -87,7 +87,6 @@ test('a retention period longer than that of the log is rejected with a remedy',
   const rejected = setAttributes(broker, '+retention.time=49h')
   assert.equal(rejected?.code, 29)
   assert.match(rejected?.remark ?? '', /retention period is 48 hours.*fileReservedTime=49/s)
-  assert.equal(setAttributes(broker, '+retention.time=14d,+retention.scope=unconsumed')?.code, 0)
   assert.match(setAttributes(broker, '+retention.time=12')?.remark ?? '', /such as 30m, 12h or 7d/)
 })
 

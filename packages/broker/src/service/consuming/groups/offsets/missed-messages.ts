@@ -17,6 +17,7 @@ export interface Missed {
 }
 
 interface Offsets {
+  readonly bounds: { expiredTo(topic: string, group: string, queueId: number): number }
   firstUnconsumed(topic: string, group: string, queueId: number): number
   count(topic: string, group: string, kind: CountKind, queueId: number): number
   hasAny(topic: string, group: string): boolean
@@ -77,9 +78,14 @@ export class MissedMessages {
   }
 
   /** A consumer offset below this one has a gap. */
-  firstStored(topic: string, queueId: number): number {
+  firstKept(topic: string, group: string, queueId: number): number {
     const queue = this.#store.queues.find(topic, queueId)
-    return queue === undefined ? 0 : this.#minOffsetOf(queue)
+    return queue === undefined ? 0 : this.firstKeptIn(queue, group)
+  }
+
+  firstKeptIn(queue: QueueView, group: string): number {
+    const expiredTo = this.#offsets.bounds.expiredTo(queue.topic, group, queue.queueId)
+    return Math.max(this.#minOffsetOf(queue), expiredTo)
   }
 
   /** Before a consumer group's first offset in a topic: what the topic lacks is not its loss. */
@@ -104,7 +110,7 @@ export class MissedMessages {
   ): readonly Count[] {
     const queue = this.#store.queues.find(topic, queueId)
     if (queue === undefined || isSystemGroup(group)) return NO_ROWS
-    const minOffset = this.#minOffsetOf(queue)
+    const minOffset = this.firstKeptIn(queue, group)
     // Nearly every commit.
     if (skipped === 0 && offset >= before && before >= minOffset) return NO_ROWS
     const gap = this.#gapBelow(queue, group, Math.min(offset, minOffset))

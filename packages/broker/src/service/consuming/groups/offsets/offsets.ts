@@ -32,6 +32,7 @@ import { AnnouncedResets } from './announced-resets.ts'
 import { CreationOffsets } from './creation-offsets.ts'
 import { FilterMarks } from './filter-marks.ts'
 import { MissedMessages } from './missed-messages.ts'
+import { QueueBounds } from './queue-bounds.ts'
 import { StaleOffsets, type StaleOffsetsEnvironment } from './stale-offsets.ts'
 
 /** Changed offsets are written after this time, many in one record. */
@@ -88,6 +89,7 @@ export class ConsumerOffsets implements BrokerService {
   pinnedGroup: string | undefined
   readonly stale: StaleOffsets
   readonly missed: MissedMessages
+  readonly bounds: QueueBounds = new QueueBounds(this)
   readonly creations: CreationOffsets
   readonly filterMarks: FilterMarks
   readonly announced: AnnouncedResets = new AnnouncedResets()

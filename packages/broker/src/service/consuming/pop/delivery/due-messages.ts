@@ -2,10 +2,10 @@
  * The timed-out messages of SQS queues. SQS honours a late delete or extension until the message is
  * received again, so their checkpoints stay open, and each pop claims only what it can take.
  * Invariants: the log knows nothing of this, so the next leader redelivers them; they never fill
- * two pops in a row while new messages wait; none is claimed after its topic's retention period.
+ * two pops in a row while new messages wait; none is claimed after its retention period.
  */
 
-import { MessageView, sqsTopicOf } from '@ringledger/protocol'
+import { MessageView, sqsRetentionMsOf, sqsTopicOf } from '@ringledger/protocol'
 import { type ConsumerGroupConfig, retentionMs } from '@ringledger/store/state'
 import { unitOf } from '../../../common/context/store-view.ts'
 import { sentMsOf } from '../../../common/messages/moved-messages.ts'
@@ -17,6 +17,7 @@ import type { Checkpoint, PoppedQueue } from '../model/checkpoint.ts'
 import type { PopRequest } from '../model/pop-request.ts'
 import { poppedTopicOf, popRetryTopicsOf } from '../model/receipt.ts'
 import type { CheckpointLog } from '../records/checkpoint-log.ts'
+import { QueueCopies } from './queue-copies.ts'
 
 const SWEEP_MS = 5_000
 const CHECKPOINTS_PER_DUTY = 256
@@ -41,6 +42,7 @@ type Context = Needs<
 >
 
 export class DueMessages {
+  readonly copies: QueueCopies
   readonly #context: Context
   readonly #log: CheckpointLog
   /** By consumer group, oldest first. A claim of some messages leaves the others their turn. */
@@ -58,6 +60,7 @@ export class DueMessages {
   constructor(context: Context, log: CheckpointLog) {
     this.#context = context
     this.#log = log
+    this.copies = new QueueCopies(context, log)
   }
 
   get nextMs(): number {
@@ -140,14 +143,19 @@ export class DueMessages {
     return { claims, fillsPop: count >= maxMessages || sizeBytes >= maxBytes }
   }
 
-  /** Ends the messages that are older than their topic's retention period. Runs as an attempt. */
+  /** Ends the messages that are older than the queue's or the topic's period. Runs as an attempt. */
   #expire(checkpoint: Checkpoint): void {
     const context = this.#context
     const { topic, group, queueId } = checkpoint.queue
     const popped = poppedTopicOf(topic, group)
-    const keptMs = retentionMs(context.store.state.topics.get(popped))
-    const queue = context.store.queues.find(topic, queueId)
-    if (keptMs === undefined || queue === undefined) return
+    const { state, queues } = context.store
+    const keptMs = Math.min(
+      sqsRetentionMsOf(state.groups.get(group)) ?? Number.POSITIVE_INFINITY,
+      retentionMs(state.topics.get(popped)) ?? Number.POSITIVE_INFINITY,
+    )
+    const queue = queues.find(topic, queueId)
+    if (!Number.isFinite(keptMs) || queue === undefined) return
+    const firstKept = context.offsets.missed.firstKeptIn(queue, group)
     const fromMs = context.clock.wallMs() - keptMs
     const isCopyExpired = (offset: number): boolean => {
       const known = this.#sentMs.getOrInsertComputed(checkpoint, () => new Map())
@@ -159,7 +167,7 @@ export class DueMessages {
     for (const offset of checkpoint.openOffsets()) {
       // Redelivery counts the messages that the log has lost.
       if (offset < queue.keptMinOffset) continue
-      if (topic === popped ? offset < queue.minOffset : isCopyExpired(offset))
+      if (topic === popped ? offset < firstKept : isCopyExpired(offset))
         mask = (mask | checkpoint.bitOf(offset)) >>> 0
     }
     if (mask === 0) return
@@ -171,6 +179,12 @@ export class DueMessages {
   claim({ checkpoint, mask }: Claim, onCopied = (): void => {}): void {
     this.#claims.set(checkpoint, { mask, onCopied })
     this.#log.table.retryAt(checkpoint, this.#context.clock.monotonicMs())
+  }
+
+  /** For a move, unless the messages are in flight or claimed. */
+  claimIfWaiting({ checkpoint, mask }: Claim): void {
+    const isWaiting = this.#byGroup.get(checkpoint.queue.group)?.has(checkpoint)
+    if (mask !== 0 && isWaiting && !this.#claims.has(checkpoint)) this.claim({ checkpoint, mask })
   }
 
   /** After a redelivery, whatever its outcome. */

@@ -152,7 +152,8 @@ export class PeekHandler {
     const queue = this.#context.store.queues.find(topic, queueId)
     if (queue === undefined) return false
     const next = this.#positions.next(topic, group, queueId)
-    return queue.maxOffset > Math.max(next, queue.minOffset)
+    const end = this.#context.offsets.bounds.visibleTo(this.#context, queue, group)
+    return end > Math.max(next, queue.minOffset)
   }
 }
 

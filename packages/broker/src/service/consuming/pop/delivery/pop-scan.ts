@@ -193,11 +193,11 @@ export class PopScan {
       : settings.popFromRetryProbability
     // The retries of an ordered pop are from before its consumer group was ordered: the oldest.
     // Those of an SQS queue have lost their receipts for this pop.
-    const isRetryFirst =
-      pop.isOrdered ||
-      pop.isOfQueue ||
-      (this.#isolation?.readsRetriesFirst(pop) ?? retryDice * 100 < retryFirst)
     const retryTopics = this.#retryTopicsOf(pop)
+    const isRetryFirst =
+      pop.isOrdered || pop.isOfQueue
+        ? retryDice < 0.5 || !this.#repeatsMoved(pop, retryTopics)
+        : (this.#isolation?.readsRetriesFirst(pop) ?? retryDice * 100 < retryFirst)
     // The broker thread must see retries, and then builds the whole response.
     this.#mustCopy ||= retryTopics.length > 0
     if (isRetryFirst) for (const topic of retryTopics) this.#take(pop, topic, 0)
@@ -206,6 +206,16 @@ export class PopScan {
     else this.#takeAny(pop, queueDice)
     if (!isRetryFirst) for (const topic of retryTopics) this.#take(pop, topic, 0)
     return this.#isolate(pop, this.#finish())
+  }
+
+  /** A failing job in a FIFO queue's retry topic must not take every pop. */
+  #repeatsMoved({ isOfQueue, group }: PopRequest, retryTopics: readonly string[]): boolean {
+    const { windows } = this.#positions
+    if (!isOfQueue || windows === undefined) return false
+    return retryTopics.some((topic) => {
+      const [head] = windows.keyedOf({ topic, group, queueId: 0 })?.ready ?? []
+      return head?.delivery !== undefined
+    })
   }
 
   #isolate(pop: PopRequest, found: PopScanResult): PopScanResult {
@@ -368,7 +378,10 @@ export class PopScan {
     const windows = this.#positions.windows as Windows
     this.#heads ??= new HeadReader(this.#context, windows, this.#buffers)
     const share = this.#heads.shareOf(pop, window)
-    this.#lookAhead(pop, queue, window, Math.min(share, limits.maxMessages))
+    const { bounds } = this.#context.offsets
+    if (pop.isOfQueue) bounds.reveal(this.#context, queue, pop.group)
+    const endOffset = bounds.visibleTo(this.#context, queue, pop.group)
+    this.#lookAhead(pop, queue, window, Math.min(share, limits.maxMessages), endOffset)
     const { found, ...obstacles } = this.#heads.read(
       pop,
       queue,
@@ -387,11 +400,17 @@ export class PopScan {
     this.#hasUnread ||= obstacles.hasSkipped
     // The next pop continues in queue order.
     this.#hasUnread ||= window.isDraining && window.passedTo === window.cursor
-    return window.availableBelow(queue.maxOffset) - (found?.offsets.length ?? 0)
+    return window.availableBelow(endOffset) - (found?.offsets.length ?? 0)
   }
 
   /** Reads further messages into the window until so many keys are ready. */
-  #lookAhead(pop: PopRequest, queue: QueueView, window: KeyWindow, keyCount: number): void {
+  #lookAhead(
+    pop: PopRequest,
+    queue: QueueView,
+    window: KeyWindow,
+    keyCount: number,
+    endOffset: number,
+  ): void {
     // Keys that keep failing are ready again at once, and must not hide those behind the window.
     const leastCount = window.ready.values().next().value?.delivery === undefined ? 0 : 1
     const isUnsure = (): boolean =>
@@ -400,8 +419,8 @@ export class PopScan {
       window.ready.values().some((head) => window.hasUnreadAfter(head))
     for (let count = 0; count < leastCount || window.ready.size < keyCount || isUnsure(); count++) {
       const from = window.readOffset
-      const maxMessages = window.readableCount(MAX_MESSAGES_PER_POP)
-      if (maxMessages === 0 || from >= queue.maxOffset) return
+      const maxMessages = window.readableCount(Math.min(MAX_MESSAGES_PER_POP, endOffset - from))
+      if (maxMessages === 0 || from >= endOffset) return
       if (count === MAX_LOOK_AHEADS) {
         this.#hasUnread = true
         return

@@ -88,6 +88,7 @@ export class HeadReader {
     }
     const allowedBytes = limits.allowance?.allowedBytes ?? Number.POSITIVE_INFINITY
     const heads: WindowEntry[] = []
+    const readyCount = window.ready.size
     let sizeBytes = 0
     const coldDelayMs = this.#context.store.coldReads.delayMs(pop.group)
     for (const head of this.#candidates(pop, window, limits.maxMessages, share)) {
@@ -99,6 +100,7 @@ export class HeadReader {
       heads.push(head)
       sizeBytes = totalBytes
     }
+    result.hasSkipped ||= window.ready.size < readyCount
     if (heads.length === 0) return result
     heads.sort((a, b) => a.offset - b.offset)
     const wasReady = window.ready.has(heads[0] as WindowEntry)
@@ -127,7 +129,7 @@ export class HeadReader {
       if (left <= 0) break
       if (!mayTake(head)) continue
       if (!pop.isOfQueue) heads.push(head)
-      else if (!window.hasUnreadAfter(head))
+      else if (!window.hasUnreadAfter(head) && !this.#windows.followsMoved(head))
         pushAll(heads, withSuccessors(pop, head, left, mayTake))
     }
     return heads
@@ -148,7 +150,6 @@ export class HeadReader {
     if (isDelayed) obstacles.delayMs = coldDelayMs
     if (deadlineMs - nowMs >= MIN_POLL_MS) {
       if (!isDelayed) this.#windows.awaitFetch(head)
-      obstacles.hasSkipped ||= head.window.ready.has(head)
       head.window.postpone(head, nowMs + (isDelayed ? coldDelayMs : RETRY_MS))
     } else if (!isDelayed) obstacles.unfetchedOffset ??= offset
     return false

@@ -58,6 +58,11 @@ export class WindowEntry implements Head {
     return id < 0 || bit === 0 || visibleAtMsOf(order, bit) !== visibleAtMsOf(writtenOrder, bit)
   }
 
+  /** A consumer is processing it. */
+  isHeld(nowMs: number): boolean {
+    return this.isChanging || this.stateAt(nowMs) === 'inflight'
+  }
+
   /** The next unfinished message of its key. */
   get successor(): WindowEntry | undefined {
     let next = this.nextOfKey
@@ -307,8 +312,7 @@ export class KeyWindow implements OrderWindow, OpenWindow {
   expireBelow(minOffset: number, nowMs: number): void {
     this.#minOffset = minOffset
     for (let entry = this.#first; entry && entry.offset < minOffset; entry = entry.next) {
-      const isHeld = entry.isChanging || entry.stateAt(nowMs) === 'inflight'
-      if (!entry.isGone && !isHeld) this.lose(entry)
+      if (!entry.isGone && !entry.isHeld(nowMs)) this.lose(entry)
     }
   }
 

@@ -281,6 +281,7 @@ export class OrderedQueues implements OrderedRecords {
     for (const head of heads) this.#assign(head, delivery)
     window.track?.(delivery)
     if (this.windows.advance(window)) this.windows.wake(window)
+    this.windows.releaseBehind(window.queue)
   }
 
   /** Returns the open checkpoints, for the check of their limit. */

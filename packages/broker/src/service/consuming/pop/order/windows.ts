@@ -5,7 +5,7 @@
  */
 
 import { assert } from '@ringledger/base'
-import { type OrderLevel, orderLevelOf } from '@ringledger/protocol'
+import { isRetryTopic, type OrderLevel, orderLevelOf } from '@ringledger/protocol'
 import { offsetsDeletedBy, type StateRecord } from '@ringledger/store/state'
 import { DeadlineHeap } from '../../../../shared/collections/deadline-heap.ts'
 import { QueueMap } from '../../../common/context/queue-map.ts'
@@ -13,7 +13,8 @@ import { RequestError } from '../../../common/context/request.ts'
 import type { QueueView } from '../../../common/context/store-view.ts'
 import { awaitFetch } from '../../../common/messages/queue-reader.ts'
 import { isLiteQueue } from '../../../common/topics/lite-names.ts'
-import { poppedTopicOf } from '../../../common/topics/pop-retry-topics.ts'
+import { poppedTopicOf, popRetryTopicsOf } from '../../../common/topics/pop-retry-topics.ts'
+import { hasOtherUser } from '../../../common/topics/retry-users.ts'
 import type { Needs } from '../../context.ts'
 import type { PoppedQueue } from '../model/checkpoint.ts'
 import type { CheckpointLog } from '../records/checkpoint-log.ts'
@@ -37,6 +38,8 @@ export class Windows {
   readonly tables: SharedTables
   /** Their messages are on their way to the dead-letter queue, so no pop gets them. */
   readonly withheld: Set<Head> = new Set()
+  /** The FIFO queues whose messages are on their way to the end of the log. Their pops wait. */
+  readonly moving: Set<string> = new Set()
   /** The windows of key order. */
   readonly keyed: Set<KeyWindow> = new Set()
   /** The queues whose reset a pop has taken, until their next checkpoint. */
@@ -52,6 +55,7 @@ export class Windows {
   /** Postponed keys whose fetch from the bucket is yet to be awaited, and those for which it is. */
   readonly #unfetched = new Set<WindowEntry>()
   readonly #fetching = new Set<WindowEntry>()
+  readonly #behindMoved = new Set<Head>()
   #unswept: Iterator<KeyWindow> | undefined
   #sweepAtMs = 0
   #sweptLogPosition = 0
@@ -90,7 +94,8 @@ export class Windows {
     const known = this.get(topic, group, queueId)
     const window = known instanceof KeyWindow ? known : this.#begin(group, queue, offset)
     if (window === undefined) return undefined
-    const { minOffset } = queue
+    const expiredTo = this.#context.offsets.bounds.expiredTo(topic, group, queueId)
+    const minOffset = Math.max(queue.minOffset, expiredTo)
     window.poppedAtMs = this.#context.clock.monotonicMs()
     this.#unblockDue(window.poppedAtMs)
     window.expireBelow(minOffset, window.poppedAtMs)
@@ -171,8 +176,48 @@ export class Windows {
   }
 
   hasAvailable(window: KeyWindow): boolean {
-    const { topic, queueId } = window.queue
-    return window.availableBelow(this.#context.store.queues.maxOffset(topic, queueId)) > 0
+    const { offsets, store } = this.#context
+    const { topic, group, queueId } = window.queue
+    const queue = store.queues.find(topic, queueId)
+    return (
+      window.availableBelow(queue ? offsets.bounds.visibleTo(this.#context, queue, group) : 0) > 0
+    )
+  }
+
+  /**
+   * The retry topic of a FIFO queue has its oldest messages. The first of its topic wait until
+   * their keys are known, and are then postponed while it has the same key.
+   */
+  followsMoved(head: WindowEntry): boolean {
+    const { clock, offsets, store } = this.#context
+    const { topic, group } = head.window.queue
+    return popRetryTopicsOf(topic, group).some((name) => {
+      const queue = store.queues.find(name, 0)
+      if (queue === undefined || hasOtherUser(this.#context, name, group)) return false
+      const moved = this.keyedOf({ topic: name, group, queueId: 0 })
+      const next = moved?.readOffset ?? Math.max(offsets.query(name, group, 0), queue.minOffset)
+      if (next >= queue.maxOffset && !moved?.headOfKey(head.key?.hash ?? 0)) return false
+      head.window.postpone(head, clock.monotonicMs() + SWEEP_MS)
+      this.#behindMoved.add(head)
+      return true
+    })
+  }
+
+  /** After a change in a retry topic's window. */
+  releaseBehind({ topic, group }: PoppedQueue): void {
+    if (this.#behindMoved.size === 0 || !isRetryTopic(topic)) return
+    for (const head of this.#behindMoved) {
+      if (head.window.queue.group === group) this.#unblock(head as WindowEntry)
+    }
+  }
+
+  /** Ends a postponement, unless a pop has taken the message meanwhile. */
+  #unblock(head: WindowEntry): void {
+    this.#behindMoved.delete(head)
+    if ((head.stateAt(this.#context.clock.monotonicMs()) ?? 'ready') !== 'ready') return
+    this.tables.blocked.remove(head)
+    head.window.setBlocked(head, false)
+    this.wake(head.window)
   }
 
   /** `mayTake` selects the push consumers whose long polls may be woken. */
@@ -193,9 +238,9 @@ export class Windows {
     if (window !== undefined) this.#drop(window)
   }
 
-  /** After `applyReset`. True: the pop must wait for the records of a reset, and is then woken. */
+  /** After `applyReset`. True: the pop must wait for a reset or a move, and is then woken. */
   awaitReset(topic: string, group: string, queueId: number): boolean {
-    if (this.#resets.blocks(topic, group, queueId)) return true
+    if (this.#resets.blocks(topic, group, queueId) || this.moving.has(group)) return true
     if (this.#levelOf(group) !== 'key' || isLiteQueue(topic)) return false
     return this.#resets.awaitConfirmation(topic, group, queueId)
   }
@@ -303,7 +348,7 @@ export class Windows {
   }
 
   #fetch(head: WindowEntry): void {
-    const { clock, store } = this.#context
+    const { store } = this.#context
     const { window, offset } = head
     this.#unfetched.delete(head)
     this.#fetching.add(head)
@@ -319,11 +364,7 @@ export class Windows {
     }
     const use = (hasArrived: boolean): void => {
       this.#fetching.delete(head)
-      // A pop may have taken it meanwhile.
-      if (!hasArrived || (head.stateAt(clock.monotonicMs()) ?? 'ready') !== 'ready') return
-      this.tables.blocked.remove(head)
-      window.setBlocked(head, false)
-      this.wake(window)
+      if (hasArrived) this.#unblock(head)
     }
     store.reads.load({ read, use })
   }
@@ -331,6 +372,7 @@ export class Windows {
   #unblockDue(nowMs: number): void {
     const { blocked } = this.tables
     for (let head = blocked.takeDue(nowMs); head !== undefined; head = blocked.takeDue(nowMs)) {
+      this.#behindMoved.delete(head)
       head.window.setBlocked?.(head, false)
       this.wake(head.window)
     }
@@ -338,11 +380,11 @@ export class Windows {
 
   /** Handles what changes without an event of the window: retention, shares and the budget. */
   #sweep(window: KeyWindow, nowMs: number): void {
-    const { queues, reads } = this.#context.store
-    const { topic, queueId } = window.queue
+    const { offsets, store } = this.#context
+    const { topic, group, queueId } = window.queue
     const [size, readyCount] = [window.size, window.ready.size]
-    const minOffset = reads.blocking('first offset', () => queues.minOffset(topic, queueId))
-    window.expireBelow(minOffset, nowMs)
+    const read = (): number => offsets.missed.firstKept(topic, group, queueId)
+    window.expireBelow(store.reads.blocking('first offset', read), nowMs)
     const hasMessages = this.advance(window)
     const hasExpired = window.size !== size || window.ready.size !== readyCount
     const hasGrown = window.size < window.capacity && this.#starved.delete(window)
@@ -408,6 +450,7 @@ export class Windows {
     const { topic, group, queueId } = window.queue
     this.#byQueue.delete(topic, group, queueId)
     window.close(this.tables)
+    for (const head of this.#behindMoved) if (head.window === window) this.#behindMoved.delete(head)
     if (!(window instanceof KeyWindow)) return
     this.keyed.delete(window)
     this.#starved.delete(window)

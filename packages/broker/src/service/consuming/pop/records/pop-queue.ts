@@ -230,7 +230,8 @@ export class PopQueue implements PopPosition {
 
   /** A message that retention deletes before its checkpoint has committed was still popped. */
   #noteRead(): void {
-    this.#storedFrom = this.#owner.context.offsets.missed.firstStored(this.topic, this.queueId)
+    const { missed } = this.#owner.context.offsets
+    this.#storedFrom = missed.firstKept(this.topic, this.group, this.queueId)
   }
 
   #attach(): boolean {

@@ -261,10 +261,12 @@ export class Redelivery {
     this.#inFlight += count
     this.#inFlightBytes += sizeBytes
     writes.add()
-    append(this.#context, target, copies, ({ ok }) => {
+    append(this.#context, target, copies, (result) => {
       this.#inFlight -= count
       this.#inFlightBytes -= sizeBytes
-      if (ok) {
+      if (result.ok) {
+        if (this.due.isOfQueue(checkpoint))
+          this.due.copies.note(checkpoint, mask, target.topic, result.queueOffset)
         this.#context.stats.add(StatName.POP_RETURNED_NUMS, target.statKey, count, count)
         this.#finish(checkpoint, mask)
       }
