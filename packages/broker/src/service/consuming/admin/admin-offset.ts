@@ -40,7 +40,11 @@ import { mayFilter } from '../backlog/message-accounting.ts'
 import { consumedTopics } from '../backlog/sources.ts'
 import { requireKnownPops } from '../backlog/unconsumed.ts'
 import type { AnyHandler, ConsumingContext, Handler, Needs, SlicedHandler } from '../context.ts'
-import { broadcastingDoubt, requireOffsetsOnBroker } from '../groups/offsets/broadcasting.ts'
+import {
+  broadcastingDoubt,
+  requireKnownModel,
+  requireOffsetsOnBroker,
+} from '../groups/offsets/broadcasting.ts'
 import {
   dropPassed,
   leftBehind,
@@ -69,6 +73,7 @@ export const handleResetOffset: SlicedHandler = function* ({ ext }, context) {
   }
   const created = groupToCreate(ext, group, context)
   requireOffsetsOnBroker(context, group)
+  requireKnownModel(context, group, topic)
   const drops = extBool(ext, 'dropRetries', false)
   if (drops && extInt(ext, 'queueId', NOT_GIVEN) >= 0) {
     throw invalid('retries belong to no queue, so they can be dropped only for the whole topic')

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { RequestCode, ResponseCode } from '@ringledger/protocol'
+import { defaultConsumerGroupConfig } from '@ringledger/store/state'
 import { exposition } from '../../../../metrics/exposition.ts'
 import { joinPieces } from '../../../../metrics/samples.ts'
 import { pop, popLeader } from '../../pop/pop-client-fake.ts'
@@ -216,6 +217,30 @@ test('a reset for a consumer group that may be broadcasting says so', (t) => {
   assert.equal(remarkOfReset('G'), '')
   broker.disconnect(2)
   assert.equal(remarkOfReset('G'), '')
+})
+
+test('a reset fails for a consumer group of 0.7.0 that may be broadcasting', (t) => {
+  const broker = popLeader(t)
+  const reset = (group) =>
+    broker.request({ code: RequestCode.INVOKE_BROKER_TO_RESET_OFFSET, ext: { ...RESET, group } })
+  for (const group of ['Cache', 'Billing']) {
+    broker.writeRecord({ kind: 'group', config: defaultConsumerGroupConfig(group) })
+  }
+  must(broker, RequestCode.UPDATE_AND_CREATE_TOPIC, {
+    topic: 'U',
+    readQueueNums: '1',
+    writeQueueNums: '1',
+    perm: '6',
+    topicFilterType: 'SINGLE_TAG',
+  })
+  const offset = { consumerGroup: 'Billing', topic: 'U', queueId: '0', commitOffset: '0' }
+  must(broker, RequestCode.UPDATE_CONSUMER_OFFSET, offset)
+  broker.restart(true)
+  broker.lead(2)
+  assert.match(reset('Cache').remark, /Cache has neither offsets nor a running consumer.* -d false/)
+  assert.equal(reset('Billing').code, 0, 'an offset in another topic shows that it is clustering')
+  must(broker, 200, {}, JSON.stringify({ groupName: 'Cache', consumeBroadcastEnable: false }))
+  assert.equal(reset('Cache').code, 0)
 })
 
 test('a reset outlasts a failover and a late commit, for pulls and for pops', (t) => {

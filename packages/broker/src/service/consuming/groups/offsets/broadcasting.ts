@@ -31,6 +31,31 @@ export function requireOffsetsOnBroker(
   )
 }
 
+/**
+ * Brokers of 0.7.0 and Apache's do not store that a consumer group broadcasts. A clustering one has
+ * left offsets, and one that an operator has created since has had no consumer yet.
+ * @throws RequestError
+ */
+export function requireKnownModel(
+  { consumers, offsets, store }: Needs<'consumers' | 'offsets' | 'store'>,
+  group: string,
+  topic: string,
+): void {
+  const config = store.state.groups.get(group)
+  if (!config?.consumeBroadcastEnable || config.creation !== undefined) return
+  let isClustering = offsets.hasAny(topic, group) || consumers.of(group).mode !== undefined
+  store.state.forEachTopicOfGroup(group, () => {
+    isClustering = true
+  })
+  if (isClustering) return
+  throw new RequestError(
+    ResponseCode.SYSTEM_ERROR,
+    `the consumer group ${group} has neither offsets nor a running consumer, so it may be ` +
+      'broadcasting, and its consumers would then ignore a reset. If they do not broadcast, say ' +
+      'so first: mqadmin updateSubGroup with -d false',
+  )
+}
+
 /** A remark for the response to a reset, unless the consumer group is known to be clustering. */
 export function broadcastingDoubt(
   { consumers, offsets }: Needs<'consumers' | 'offsets'>,
