@@ -103,6 +103,7 @@ export {
 } from './system/file-io.ts'
 export { makeDirectory } from './system/make-directory.ts'
 export { openFileLimit } from './system/open-file-limit.ts'
+export { copyDescriptor, openPipe } from './system/pipes.ts'
 export { makePrivate, PRIVATE_DIRECTORY, PRIVATE_FILE } from './system/private-files.ts'
 export {
   errnoReader,

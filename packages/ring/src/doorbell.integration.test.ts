@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
+import { readdirSync, statSync } from 'node:fs'
 import { test } from 'node:test'
 import { Worker } from 'node:worker_threads'
+import { IS_LINUX } from '@ringledger/base'
 import { Doorbell } from './doorbell.ts'
 import { SpscRing } from './spsc-ring.ts'
 
@@ -11,11 +13,17 @@ const PAYLOAD_BYTES = 64
  * Echoes frames through a worker. No timer is involved, so a single lost wake-up would hang the
  * test.
  */
-async function echoThroughWorker(frames: number, capacityBytes: number, burst: number) {
+async function echoThroughWorker(
+  frames: number,
+  capacityBytes: number,
+  burst: number,
+  hasPipe = false,
+) {
   const toWorker = SpscRing.allocate(capacityBytes)
   const toMain = SpscRing.allocate(capacityBytes)
   const workerBell = Doorbell.allocate()
   const mainBell = Doorbell.allocate()
+  using _pipe = hasPipe ? Doorbell.addPipe(mainBell) : undefined
   const worker = new Worker(new URL('./echo.test-worker.ts', import.meta.url), {
     workerData: { toWorker, toMain, workerBell, mainBell },
   })
@@ -61,6 +69,42 @@ test('no wake-up is lost with one frame in flight', async () => {
 
 test('no wake-up is lost when both rings keep running full', async () => {
   assert.equal(await echoThroughWorker(100_000, 1024, 1000), 100_000)
+})
+
+test('no wake-up is lost through a pipe', async () => {
+  assert.equal(await echoThroughWorker(20_000, 4096, 1, true), 20_000)
+  assert.equal(await echoThroughWorker(50_000, 1024, 1000, true), 50_000)
+})
+
+test('a ring during a shutdown is harmless, and no descriptor is left', {
+  skip: !IS_LINUX && 'needs Linux',
+}, async () => {
+  const pipeCount = () =>
+    readdirSync('/proc/self/fd').filter((fd) =>
+      statSync(`/proc/self/fd/${fd}`, { throwIfNoEntry: false })?.isFIFO(),
+    ).length
+  const before = pipeCount()
+  const bell = new Doorbell(Doorbell.allocate())
+  const pipe = Doorbell.addPipe(bell.shared)
+  assert.equal(pipeCount(), before + 2)
+  const listener = `
+    const { parentPort, workerData } = require('node:worker_threads')
+    import(workerData.url).then(({ Doorbell }) => {
+      new Doorbell(workerData.shared).listen(() => parentPort.postMessage('woken'), 0)
+    })`
+  const workerData = { shared: bell.shared, url: import.meta.resolve('./doorbell.ts') }
+  for (const ringsFirst of [true, false]) {
+    const worker = new Worker(listener, { eval: true, workerData })
+    await once(worker, 'message')
+    bell.ring()
+    await once(worker, 'message')
+    await worker.terminate()
+    assert.equal(pipeCount(), before + 2)
+    if (ringsFirst) bell.ring()
+  }
+  pipe[Symbol.dispose]()
+  bell.ring()
+  assert.equal(pipeCount(), before)
 })
 
 test('a ring that comes between setting the flag and sleeping is not lost', () => {

@@ -4,13 +4,23 @@
  * ringing thread publishes its work *before* it reads the flag, so at least one sees the other.
  * Work must be published by an Atomics store.
  */
-import { assert } from '@ringledger/base'
-import { DOORBELL_STATE_WORD, PAGE_BYTES } from './layout.ts'
+import { closeSync, writeSync } from 'node:fs'
+import { Socket } from 'node:net'
+import { assert, copyDescriptor, openPipe } from '@ringledger/base'
+import {
+  DOORBELL_READ_END_WORD,
+  DOORBELL_STATE_WORD,
+  DOORBELL_WRITE_END_WORD,
+  PAGE_BYTES,
+} from './layout.ts'
 import { allocateRegion } from './region.ts'
 
 const AWAKE = 0
 const PARKED = 1
 const NAPPING = 2
+/** Like PARKED, but the owner's event loop reads the pipe. */
+const READING_PIPE = 3
+const ONE_BYTE = Buffer.alloc(1)
 const DEFAULT_RECHECK_MS = 25
 /**
  * Longer than any timer of RingLedger. Its only purpose is to keep the event loop alive, which a
@@ -26,19 +36,37 @@ export class Doorbell {
     return allocateRegion(PAGE_BYTES)
   }
 
+  /**
+   * Makes {@link listen} faster on Linux, for three descriptors: a byte in a pipe wakes an event
+   * loop sooner than `Atomics.waitAsync` does. Call it before `listen`. Dispose of the result only
+   * when no other thread can ring any more, or a ring could write to a file that has reused the
+   * descriptor.
+   */
+  static addPipe(shared: SharedArrayBuffer): Disposable {
+    const words = new Int32Array(shared)
+    const pipe = openPipe()
+    Atomics.store(words, DOORBELL_READ_END_WORD, pipe?.readEnd ?? 0)
+    Atomics.store(words, DOORBELL_WRITE_END_WORD, pipe?.writeEnd ?? 0)
+    return {
+      [Symbol.dispose]: () => {
+        for (const word of [DOORBELL_WRITE_END_WORD, DOORBELL_READ_END_WORD]) {
+          const descriptor = Atomics.exchange(words, word, 0)
+          if (descriptor !== 0) closeSync(descriptor)
+        }
+      },
+    }
+  }
+
   constructor(shared: SharedArrayBuffer) {
     this.shared = shared
-    this.#words = new Int32Array(shared, 0, 1)
+    this.#words = new Int32Array(shared, 0, DOORBELL_WRITE_END_WORD + 1)
   }
 
   /** For any thread, after it has published work. Costs one load while the owner is awake. */
   ring(): void {
-    if (
-      Atomics.load(this.#words, DOORBELL_STATE_WORD) !== AWAKE &&
-      Atomics.exchange(this.#words, DOORBELL_STATE_WORD, AWAKE) !== AWAKE
-    ) {
-      Atomics.notify(this.#words, DOORBELL_STATE_WORD, 1)
-    }
+    if (Atomics.load(this.#words, DOORBELL_STATE_WORD) === AWAKE) return
+    const state = Atomics.exchange(this.#words, DOORBELL_STATE_WORD, AWAKE)
+    if (state !== AWAKE) this.#wake(state)
   }
 
   /**
@@ -46,12 +74,10 @@ export class Doorbell {
    * {@link listen}, but not one in {@link nap}.
    */
   ringUnlessNapping(): void {
-    if (
-      Atomics.load(this.#words, DOORBELL_STATE_WORD) === PARKED &&
-      Atomics.compareExchange(this.#words, DOORBELL_STATE_WORD, PARKED, AWAKE) === PARKED
-    ) {
-      Atomics.notify(this.#words, DOORBELL_STATE_WORD, 1)
-    }
+    const state = Atomics.load(this.#words, DOORBELL_STATE_WORD)
+    if (state === AWAKE || state === NAPPING) return
+    if (Atomics.compareExchange(this.#words, DOORBELL_STATE_WORD, state, AWAKE) === state)
+      this.#wake(state)
   }
 
   /**
@@ -90,8 +116,8 @@ export class Doorbell {
     assert(recheckMs >= 0, 'the recheck interval is not negative')
     let closed = false
     const arm = (): void => {
-      if (closed) return
-      Atomics.store(this.#words, DOORBELL_STATE_WORD, PARKED)
+      Atomics.store(this.#words, DOORBELL_STATE_WORD, pipe === undefined ? PARKED : READING_PIPE)
+      if (pipe !== undefined) return
       const result = Atomics.waitAsync(this.#words, DOORBELL_STATE_WORD, PARKED)
       if (result.async) {
         result.value.then(woken)
@@ -104,6 +130,7 @@ export class Doorbell {
       arm()
       onWake()
     }
+    const pipe = this.#readPipe(woken)
     const timer =
       recheckMs > 0 ? setInterval(onWake, recheckMs) : setInterval(() => {}, KEEP_ALIVE_MS)
     queueMicrotask(woken)
@@ -112,8 +139,30 @@ export class Doorbell {
         closed = true
         clearInterval(timer)
         this.ring()
+        pipe?.destroy()
       },
     }
+  }
+
+  /** Only one ring finds the owner asleep, so the pipe never holds more than a byte. */
+  #wake(state: number): void {
+    const writeEnd = state === READING_PIPE ? Atomics.load(this.#words, DOORBELL_WRITE_END_WORD) : 0
+    if (writeEnd === 0) Atomics.notify(this.#words, DOORBELL_STATE_WORD, 1)
+    else writeSync(writeEnd, ONE_BYTE, 0, 1)
+  }
+
+  /** The socket gets a copy of the descriptor, because the end of its thread closes it. */
+  #readPipe(onByte: () => void): Socket | undefined {
+    const readEnd = Atomics.load(this.#words, DOORBELL_READ_END_WORD)
+    const fd = readEnd === 0 ? undefined : copyDescriptor(readEnd)
+    if (fd === undefined) return undefined
+    const callback = (): boolean => {
+      onByte()
+      return true
+    }
+    // After a read that fills the buffer, libuv would read again.
+    const onread = { buffer: Buffer.alloc(2), callback }
+    return new Socket({ fd, readable: true, writable: false, onread })
   }
 
   #sleep(state: number, timeoutMs: number, hasWork: () => boolean): void {

@@ -20,7 +20,8 @@
  *
  *   ├ len type payload ┼ len type payload ┼ … ┼ len PAD ─ unused ─┤ (next frame at offset 0)
  *
- * A doorbell is one page whose first word holds the state of the thread that sleeps on it.
+ * A doorbell is one page whose first word holds the state of the thread that sleeps on it. The next
+ * two hold the descriptors of its pipe, or 0.
  *
  * An arena is two regions. The control page has one word per 128 bytes; the last row names the
  * thread that writes it:
@@ -59,6 +60,8 @@ export const FRAME_ALIGN_BYTES = 8
 export const PAD_TYPE = -1
 
 export const DOORBELL_STATE_WORD = 0
+export const DOORBELL_READ_END_WORD = 1
+export const DOORBELL_WRITE_END_WORD = 2
 
 /** Indices into the BigInt64Array over an arena's control page; one line is `LINE_LONGS` words. */
 const LINE_LONGS = LINE_BYTES / 8

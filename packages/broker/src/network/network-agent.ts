@@ -20,9 +20,13 @@ export interface NetworkAgentDependencies {
   wakeBroker(): void
 }
 
+/** No thread rings when it has made capacity for a request that waits here. */
+const RETRY_MS = 25
+
 export class NetworkAgent {
   readonly #dependencies: NetworkAgentDependencies
   #inTurn = false
+  #retry: NodeJS.Timeout | undefined
 
   constructor(dependencies: NetworkAgentDependencies) {
     this.#dependencies = dependencies
@@ -47,5 +51,13 @@ export class NetworkAgent {
     grants?.dropWithdrawn()
     this.#inTurn = false
     gate.flush()
+    if (gate.isWaiting || reads.isWaiting || brokerPort.isWaiting) this.#retrySoon()
+  }
+
+  #retrySoon(): void {
+    this.#retry ??= setTimeout(() => {
+      this.#retry = undefined
+      this.touch()
+    }, RETRY_MS).unref()
   }
 }

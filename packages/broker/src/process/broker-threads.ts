@@ -12,6 +12,7 @@ import {
   LedgerError,
   startWorker,
 } from '@ringledger/base'
+import { Doorbell } from 'sharedarraybuffer-ringbuffer'
 import { threadName } from '../metrics/thread-times.ts'
 
 export interface ThreadStart<Note> {
@@ -35,6 +36,7 @@ export class BrokerThreads {
   readonly #onFailed: OnFailed
   readonly #place: number
   readonly #all: Worker[] = []
+  readonly #pipes = new DisposableStack()
   #ending = false
   #isTerminated = false
 
@@ -42,6 +44,11 @@ export class BrokerThreads {
   constructor(onFailed: OnFailed, place = 1) {
     this.#onFailed = onFailed
     this.#place = place
+  }
+
+  /** For the doorbells of threads with an event loop. `terminate` closes the pipes. */
+  addPipes(bells: readonly SharedArrayBuffer[]): void {
+    if (!this.#isTerminated) for (const bell of bells) this.#pipes.use(Doorbell.addPipe(bell))
   }
 
   /** From now on a thread exit is not a failure. */
@@ -111,5 +118,6 @@ export class BrokerThreads {
   async terminate(): Promise<void> {
     this.#ending = this.#isTerminated = true
     await Promise.all(this.#all.map((worker) => worker.terminate()))
+    this.#pipes.dispose()
   }
 }

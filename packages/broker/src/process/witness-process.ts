@@ -116,6 +116,7 @@ export class WitnessProcess implements RunningBroker {
       ...ledger,
       arenaBytes: Math.min(ledger.arenaBytes, ARENA_BYTES),
     })
+    this.#threads.addPipes([shared.coreBell])
     const { worker: io, recovered } = await startIoWorker(
       {
         config: ledger.store,

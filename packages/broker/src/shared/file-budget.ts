@@ -14,6 +14,8 @@ import {
 const PROCESS_FILES = 24
 /** The event loop of a thread. */
 const THREAD_FILES = 4
+/** Both ends of a doorbell's pipe, and the reader's copy. */
+const PIPE_FILES = 3
 /** A socket thread's client, VIP and group ports, and the descriptor that libuv keeps for them. */
 const PORT_FILES = 4
 /** The newest segments, the lock, and the small files beside the log. */
@@ -68,7 +70,10 @@ export class FileBudget {
     const budget = new FileBudget({ limit, ofProcess, ofReplica: allocateWords() })
     const { segments, reader, reclaimed, servers, forwarding, bucket } = PEAK_FILES
     const logThreads = settings.flushDiskType === 'ASYNC_FLUSH' ? 3 : 2
-    budget.#add(Word.NEEDED, logThreads * THREAD_FILES + LOG_FILES + settings.peers.length)
+    budget.#add(
+      Word.NEEDED,
+      logThreads * THREAD_FILES + PIPE_FILES + LOG_FILES + settings.peers.length,
+    )
     budget.#add(Word.PEAK, segments + reclaimed + servers)
     if (isWitness(settings)) return budget
     const networkThreads = settings.threads === 'folded' ? 0 : Math.max(1, settings.networkThreads)
@@ -76,6 +81,8 @@ export class FileBudget {
     // The broker, reader and writer threads; with a bucket, the tier and pack threads.
     const threads = networkThreads + (hasBackup(settings) ? 5 : 3)
     budget.#add(Word.NEEDED, threads * THREAD_FILES + socketThreads * PORT_FILES)
+    // The network threads and the reader thread.
+    budget.#add(Word.NEEDED, (networkThreads + 1) * PIPE_FILES)
     budget.#add(Word.PEAK, reader + socketThreads * forwarding + (hasBackup(settings) ? bucket : 0))
     budget.#add(Word.WRITERS, 1)
     return budget

@@ -223,6 +223,7 @@ class Opening {
   readonly #state: LedgerStateShared
   readonly #log: LedgerLog
   readonly #program: Program
+  readonly #pipes = new DisposableStack()
   #handle: LedgerHandle | undefined
   /** The threads were told to stop, so exit code 0 is expected. */
   #ending = false
@@ -241,6 +242,7 @@ class Opening {
     this.#io = io
     this.#log = log
     this.#rings = allocateRings(settings.maxEntryBytes)
+    for (const bell of [shared.coreBell, this.#rings.bell]) this.#pipes.use(Doorbell.addPipe(bell))
     this.#state = allocateLedgerState()
     const entry = workerUrl('../thread/ledger.worker.ts', import.meta.url)
     const { selfId } = settings
@@ -257,6 +259,7 @@ class Opening {
 
   async start(): Promise<LedgerHandle> {
     const ended = Promise.all([whenEnded(this.#io), whenEnded(this.#core)])
+    void ended.then(() => this.#pipes.dispose())
     const early: LedgerNote[] = []
     try {
       await new Promise<void>((resolve, reject) => {
