@@ -1,14 +1,15 @@
 /** The messaging client on the name server and the broker of Apache RocketMQ 5.5. */
+import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { after, before, describe } from 'node:test'
+import { after, before, describe, test } from 'node:test'
 import { endProcessesIn } from '../harness/line-process.ts'
 import { missingTools } from '../support/external-tools.ts'
 import { freePorts } from '../support/ports.ts'
 import { ApacheBroker } from '../upgrade/apache-broker.ts'
 import { APACHE_USER_SETTINGS, startApacheNameServer } from '../upgrade/live/old-group.ts'
-import { Site, USER_SETTINGS } from './site.ts'
+import { range, Site, take, USER_SETTINGS } from './site.ts'
 import { messagingSuite } from './suite.ts'
 
 const site = new Site()
@@ -48,7 +49,7 @@ describe('on Apache RocketMQ 5.5', { concurrency: 4, skip: missingTools('java', 
     })
     site.broker = broker.address
     await broker.registered()
-    await site.createUser()
+    await site.createShop()
   })
   after(async () => {
     await endProcessesIn(directory)
@@ -56,4 +57,27 @@ describe('on Apache RocketMQ 5.5', { concurrency: 4, skip: missingTools('java', 
   })
 
   messagingSuite(site)
+
+  test('declarations, deliverAt and seek work, and the other operations say that they do not', async (t) => {
+    const { client } = await site.connect(t, { credentials: await site.createOwner('own') })
+    const [topic, group] = [client.topic('own', { valueEncoding: 'json' }), client.group('own')]
+    const declarations = {
+      topics: { own: { queues: 2 } },
+      groups: { own: { order: 'queue', retries: 2, retryDelaysMs: [100] } },
+    }
+    for (const _ of range(2)) await client.declare(declarations)
+    await topic.send(1, { deliverAt: new Date(Date.now() + 1_000) })
+    await take(topic, { group: 'own' }, 1)
+    await group.seek('own', new Date(0))
+    assert.equal((await take(topic, { group: 'own' }, 1))[0].value, 1)
+    for (const call of [
+      () => client.declare({ topics: { own: { deduplicate: true } } }),
+      () => client.declare({ groups: { own: { order: 'key' } } }),
+      () => topic.cancel('a'),
+      () => group.lag(),
+      () => Array.fromAsync(group.deadLetters()),
+    ]) {
+      await assert.rejects(call, { code: 'BAD_CONFIG', message: /needs RingLedger's brokers/ })
+    }
+  })
 })

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
 import { RetryAfter } from '@ringledger/messaging'
 import { type Broker, startBroker } from '../../packages/cli/src/dev/index.ts'
+import { operationsSuite } from './operations.ts'
 import { range, Site, take, USER_SETTINGS } from './site.ts'
 import { messagingSuite, renewals } from './suite.ts'
 
@@ -16,15 +17,20 @@ before(async () => {
     transactionTimeOut: 500,
     transactionCheckMax: 500,
   }
-  broker = await startBroker({ settings: { ...USER_SETTINGS, ...site.tlsSettings, ...checks } })
+  broker = await startBroker({
+    topics: { early: { queues: 3 } },
+    groups: { early: { order: 'key' } },
+    settings: { ...USER_SETTINGS, ...site.tlsSettings, ...checks },
+  })
   site.nameServer = broker.nameServer
   site.broker = broker.endpoint
-  await site.createUser()
+  await site.createShop()
 })
 after(() => broker.close())
 
 describe('on RingLedger', { concurrency: true }, () => {
   messagingSuite(site)
+  operationsSuite(site)
   renewals(site, 'in key order', KEY_ORDER)
 
   test('an ordered consumer takes nothing from an unordered consumer group', async (t) => {
@@ -49,6 +55,12 @@ describe('on RingLedger', { concurrency: true }, () => {
       if (seen.push(value) === 8) break
     }
     assert.deepEqual(seen.sort(), range(8))
+  })
+
+  test('startBroker has made its declarations, also with users and TLS', async (t) => {
+    const { client } = await site.connect(t, { credentials: await site.createOwner('early') })
+    await assert.rejects(client.declare({ topics: { early: { queues: 8 } } }), /it has 3 queues/)
+    await client.topic('early').consume({ group: 'early', order: 'key' }, assert.fail).ready
   })
 
   test('store.once drops a repeated id, also within a batch', async (t) => {

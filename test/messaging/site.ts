@@ -35,8 +35,8 @@ export class Site {
   }
 
   /** Apache's broker needs `Get` on a consumer group. */
-  createUser(): Promise<void> {
-    return this.#createUser(SHOP, {
+  createShop(): Promise<typeof SHOP> {
+    return this.createUser(SHOP.accessKey, {
       'Topic:shop*': ['Pub', 'Sub'],
       'Topic:%DLQ%shop*': ['Sub'],
       'Group:shop*': ['Sub', 'Get'],
@@ -44,14 +44,21 @@ export class Site {
   }
 
   /** A user with exactly the permissions that the guide lists for a topic and its consumer group. */
-  async createWorker(name: string): Promise<typeof SHOP> {
-    const user = { accessKey: name, secretKey: `${name}-secret` }
-    await this.#createUser(user, { [`Topic:${name}`]: ['Pub', 'Sub'], [`Group:${name}`]: ['Sub'] })
-    return user
+  createWorker(name: string): Promise<typeof SHOP> {
+    return this.createUser(name, { [`Topic:${name}`]: ['Pub', 'Sub'], [`Group:${name}`]: ['Sub'] })
   }
 
-  async #createUser(credentials: typeof SHOP, allowed: Record<string, string[]>): Promise<void> {
-    const { accessKey: username, secretKey: password } = credentials
+  /** The same for one who also declares them, and operates the consumer group. */
+  createOwner(name: string): Promise<typeof SHOP> {
+    return this.createUser(name, {
+      [`Topic:${name}`]: ['Pub', 'Sub', 'Get', 'Create', 'Update'],
+      [`Topic:%DLQ%${name}`]: ['Sub', 'Delete'],
+      [`Group:${name}`]: ['Sub', 'Get', 'Update'],
+    })
+  }
+
+  async createUser(username: string, allowed: Record<string, string[]>): Promise<typeof SHOP> {
+    const password = `${username}-secret`
     const user = { username, password, userType: 'Normal' }
     await this.admin(RequestCode.AUTH_CREATE_USER, { username }, user)
     const entries = Object.entries(allowed).map(([resource, actions]) => {
@@ -60,6 +67,7 @@ export class Site {
     const subject = `User:${username}`
     const acl = { subject, policies: [{ policyType: 'Custom', entries }] }
     await this.admin(RequestCode.AUTH_CREATE_ACL, { subject }, acl)
+    return { accessKey: username, secretKey: password }
   }
 
   admin(code: number, ext: Record<string, string>, body?: object) {

@@ -249,7 +249,7 @@ function wrongUse(site: Site): void {
       topic.send(large, { orderKey: 'a' }),
       topic.send(2, { orderKey: 'a' }),
       topic.send(3, { orderKey: 'b' }),
-      topic.send(4, { delayMs: 400 * 24 * 3_600_000 }),
+      topic.send(4, { delayMs: 401 * 24 * 3_600_000 }),
       topic.send(5),
       topic.send(6, { queue: { brokerName: 'none', queueId: 0 } }),
     ])

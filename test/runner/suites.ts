@@ -272,6 +272,7 @@ export const RELEASE_SUITES: readonly Suite[] = [
       'test/console/',
       'test/examples/',
       'test/ledger/',
+      'test/messaging/broker-groups.test.ts',
       'test/clients/mqadmin-pairs.test.ts',
       'test/sim/remedies/remedies.test.ts',
     ],

@@ -4,10 +4,12 @@ import type { ConnectionOptions } from 'node:tls'
 export interface ClientOptions {
   /** `host:port` of each name server. A string may list several, separated by `;`. */
   readonly nameServers: string | readonly string[]
+  /** For `declare` and `group`, if the name servers list several clusters. */
+  readonly cluster?: string | undefined
   readonly credentials?: { readonly accessKey: string; readonly secretKey: string } | undefined
   /** For name servers and brokers: `true`, or options of `tls.connect`. */
   readonly tls?: boolean | ConnectionOptions | undefined
-  /** How long a send may wait and be retried. Default: 10,000. */
+  /** How long a send, or another request, may wait and be retried. Default: 10,000. */
   readonly sendTimeoutMs?: number | undefined
   /** How often a send is tried within that time. Default: no limit. */
   readonly attempts?: number | undefined
@@ -22,8 +24,57 @@ export interface Client extends AsyncDisposable {
     options: TopicOptions<Value> & { valueEncoding: 'json' | ValueCodec<Value> },
   ): Topic<Value>
   topic(name: string, options?: TopicOptions<Buffer> & { valueEncoding?: undefined }): Topic<Buffer>
+  /** Creates what is missing and changes what differs. Every process may call it at its start. */
+  declare(declarations: Declarations): Promise<void>
+  group(name: string): ConsumerGroup
   /** Closes the consumers, and then waits for transactions and sends. */
   close(options?: CloseOptions): Promise<void>
+}
+
+/** By name. What a declaration omits stays as it is, or has its default. */
+export interface Declarations {
+  readonly topics?: Readonly<Record<string, TopicDeclaration>> | undefined
+  readonly groups?: Readonly<Record<string, GroupDeclaration>> | undefined
+}
+
+export interface TopicDeclaration {
+  /** On each broker group. It cannot be changed, because that would move keys. Default: 8. */
+  readonly queues?: number | undefined
+  /** Drops the repetition of a message with the same `id`. Default: false. */
+  readonly deduplicate?: boolean | undefined
+  /** Such as `{ 'retention.time': '12h' }`. */
+  readonly attributes?: Readonly<Record<string, string>> | undefined
+}
+
+export interface GroupDeclaration {
+  /** Default: none. */
+  readonly order?: 'key' | 'queue' | undefined
+  /** After the first attempt. Default: 16. */
+  readonly retries?: number | undefined
+  /** Before each retry. The last one repeats. */
+  readonly retryDelaysMs?: readonly number[] | undefined
+  readonly attributes?: Readonly<Record<string, string>> | undefined
+}
+
+export interface ConsumerGroup {
+  readonly name: string
+  /** The messages that are due and unfinished, in one topic or in all that it has consumed. */
+  lag(topic?: string): Promise<number>
+  /** Continues at the first message that was stored from then on. Creates the consumer group. */
+  seek(topic: string, time: Date): Promise<void>
+  /** Those that are pending when the loop starts. */
+  deadLetters(): AsyncIterable<DeadLetter>
+}
+
+/** Its value is not decoded, because that may be what has failed. */
+export interface DeadLetter extends Message<Buffer> {
+  readonly topic: string | undefined
+  /** The message of its last error. */
+  readonly reason: string | undefined
+  readonly failedAtMs: number
+  /** To this consumer group alone, with all attempts. False if it was no longer pending. */
+  resend(): Promise<boolean>
+  discard(): Promise<boolean>
 }
 
 export interface CloseOptions {
@@ -183,6 +234,21 @@ export interface Received<Value> extends Delivery<Value> {
   retry(options?: { readonly delayMs?: number | undefined }): Promise<void>
   /** Has the effect of a handler that throws this error. */
   fail(error: unknown): Promise<void>
+}
+
+/** The context of the tracing channel `ringledger.messaging.send`. */
+export interface SendTrace {
+  readonly topic: string
+  readonly id: string
+  /** A `start` subscriber may add to them. */
+  readonly properties: Record<string, string>
+}
+
+/** The context of the tracing channel `ringledger.messaging.process`. */
+export interface ProcessTrace {
+  readonly topic: string
+  readonly group: string
+  readonly message: Delivery<unknown>
 }
 
 /** Later releases may add codes. */

@@ -4,7 +4,7 @@
  */
 import { type Cancellation, RequestCode, ResponseCode } from '@ringledger/protocol'
 import { type CancelOutcome, MessagingError } from './api.ts'
-import { asError } from './errors.ts'
+import { asError, unsupported } from './errors.ts'
 import { checkId } from './message.ts'
 import type { Route } from './route.ts'
 
@@ -17,7 +17,7 @@ export async function cancel(route: Route, id: string): Promise<CancelOutcome> {
   const responses = await route
     .callEach({ code: RequestCode.RECALL_MESSAGE, ext })
     .catch((error) => Promise.reject(explained(asError(error))))
-  const found = responses.map(({ ext: { outcome, outcomeMs } }) => {
+  const found = [...responses.values()].map(({ ext: { outcome, outcomeMs } }) => {
     if (OUTCOMES.includes(outcome)) return { outcome, outcomeMs: Number(outcomeMs) } as Cancellation
     throw new MessagingError('CORRUPT', `a cancellation has the outcome ${outcome}`)
   })
@@ -29,7 +29,5 @@ function explained(error: MessagingError): MessagingError {
   const isUnsupported =
     responseCode === ResponseCode.REQUEST_CODE_NOT_SUPPORTED ||
     /recall handle|operation is forbidden/.test(message)
-  if (!isUnsupported) return error
-  const text = `cancel needs RingLedger 0.8.0 or newer, without recallMessageEnable=false: ${message}`
-  return new MessagingError('BAD_CONFIG', text, { responseCode })
+  return isUnsupported ? unsupported('cancel', message, ' and recallMessageEnable=true') : error
 }

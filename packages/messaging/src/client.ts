@@ -19,20 +19,27 @@ import {
   type ClientOptions,
   type CloseOptions,
   type Consumer,
+  type ConsumerGroup,
+  type Declarations,
   MessagingError,
   type SendOptions,
+  type SendTrace,
   type Topic,
   type TopicOptions,
 } from './api.ts'
 import { cancel } from './cancel.ts'
+import { Cluster } from './cluster.ts'
 import {
   batchSettingsOf,
   type ConsumerSettings,
   closeTimeoutMs,
   settingsOf,
 } from './consumer-options.ts'
+import { checkDeclarations } from './declaration-options.ts'
+import { declare } from './declare.ts'
 import { closedForCaller, consume, consumeBatches, receive } from './deliveries.ts'
-import { check, checkNames, integer, wrapped } from './errors.ts'
+import { check, checkName, checkNames, integer, wrapped } from './errors.ts'
+import { groupOf } from './group.ts'
 import { type Codec, codecOf, encode, encodeBody } from './message.ts'
 import type { Subscription } from './pop.ts'
 import { type Origin, Producer, type Stored } from './producer.ts'
@@ -42,7 +49,7 @@ import { Servers } from './servers.ts'
 import { Transactions } from './transactions.ts'
 
 const SEND = tracingChannel('ringledger.messaging.send')
-const OPTIONS = 'nameServers credentials tls sendTimeoutMs attempts onError'.split(' ')
+const OPTIONS = 'nameServers cluster credentials tls sendTimeoutMs attempts onError'.split(' ')
 /** Procedures that move keys expect clients to have a new route within 30 s. */
 const REFRESH_MS = 10_000
 const [SINGLE, OF_MANY]: [Origin, Origin] = [{}, { isOfMany: true }]
@@ -64,6 +71,7 @@ export async function connect(options: ClientOptions): Promise<Client> {
     keys.every((key) => typeof key === 'string' && key !== ''),
     'credentials need an accessKey and a secretKey',
   )
+  check(['undefined', 'string'].includes(typeof options.cluster), 'cluster must be a name')
   check(onError === undefined || typeof onError === 'function', 'onError must be a function')
   integer('sendTimeoutMs', sendTimeoutMs, 1)
   integer('attempts', attempts, 1)
@@ -91,6 +99,9 @@ function tlsOf(tls: ClientOptions['tls']): ClientOptions['tls'] {
 
 class MessagingClient implements Client {
   readonly #servers: Servers
+  readonly #cluster: Cluster
+  /** As declared, by consumer group. Its consumers require it without being told. */
+  readonly #orders = new Map<string, 'key' | 'queue'>()
   readonly #buffer = new SendBuffer()
   readonly #ids = new UniqueIds(randomBytes(4), process.pid)
   readonly #topics = new Map<string, { route: Route; producer: Producer }>()
@@ -103,21 +114,18 @@ class MessagingClient implements Client {
 
   constructor(servers: Servers) {
     this.#servers = servers
+    this.#cluster = new Cluster(servers)
     servers.onRequest = (request, connection) => {
       for (const checker of this.#checkers.values()) checker.onRequest(request, connection)
     }
   }
 
   topic<Value>(name: string, options: TopicOptions<Value> = {}): Topic<Value> {
-    const problem = topicNameProblem(typeof name === 'string' ? name : '')
-    check(problem === undefined, problem ?? '')
+    const { route, producer } = this.#topicOf(name)
     checkNames(options, ['valueEncoding', 'compress', 'transactions'])
     const { compress = false } = options
     check(typeof compress === 'boolean', 'compress must be true or false')
     const codec = codecOf(options)
-    const route = this.#topics.get(name)?.route ?? new Route(name, this.#servers)
-    const producer = this.#topics.get(name)?.producer ?? new Producer(route, this.#buffer)
-    this.#topics.set(name, { route, producer })
     const transactions = options.transactions && this.#checker(route, options)
     const store = (
       value: Value,
@@ -142,7 +150,7 @@ class MessagingClient implements Client {
       id = this.#idFor(given),
     ): Promise<Stored> => {
       if (!SEND.hasSubscribers) return store(value, given, id, origin)
-      const context = { topic: name, id, properties: { ...given?.properties } }
+      const context: SendTrace = { topic: name, id, properties: { ...given?.properties } }
       return SEND.tracePromise(
         () => store(value, { ...given, properties: context.properties }, id, origin),
         context,
@@ -167,6 +175,27 @@ class MessagingClient implements Client {
       },
       ...this.#consumersOf(route, codec),
     }
+  }
+
+  async declare(declarations: Declarations): Promise<void> {
+    checkDeclarations(declarations)
+    for (const [name, { order }] of Object.entries(declarations.groups ?? {})) {
+      if (order !== undefined) this.#orders.set(name, order)
+    }
+    await declare(this.#cluster, declarations)
+  }
+
+  group(name: string): ConsumerGroup {
+    checkName(name, groupNameProblem)
+    return groupOf(this.#cluster, name, (topic) => this.#topicOf(topic).route)
+  }
+
+  #topicOf(name: string): { route: Route; producer: Producer } {
+    checkName(name, topicNameProblem)
+    return this.#topics.getOrInsertComputed(name, () => {
+      const route = new Route(name, this.#servers)
+      return { route, producer: new Producer(route, this.#buffer) }
+    })
   }
 
   #consumersOf<Value>(
@@ -233,7 +262,10 @@ class MessagingClient implements Client {
         `${consumerGroup} already consumes ${topic} with the filter ${other.exp}; use a consumer group for each filter, or one consumer for all tags`,
       )
     }
-    const consumer = start(settings)
+    const consumer = start({
+      ...settings,
+      order: settings.order ?? this.#orders.get(consumerGroup),
+    })
     this.#consumers.set(consumer, { topic, subscription })
     // A new promise, so that a failure that nobody awaits is an unhandled rejection.
     const closed = consumer.closed.finally(() => this.#consumers.delete(consumer))

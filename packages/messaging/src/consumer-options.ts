@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto'
 import { groupNameProblem } from '@ringledger/protocol'
 import type { BatchOptions, CloseOptions, ConsumeOptions } from './api.ts'
-import { check, checkNames, integer } from './errors.ts'
+import { check, checkName, checkNames, checkOrder, integer } from './errors.ts'
 import { checkTag } from './message.ts'
 import type { Subscription } from './pop.ts'
 
@@ -22,7 +22,7 @@ export interface ConsumerSettings {
 export function settingsOf(options: ConsumeOptions): ConsumerSettings {
   checkNames(options, OPTIONS)
   const { order, concurrency = 16, prefetch = concurrency, timeoutMs = 900_000 } = options
-  check([undefined, 'key', 'queue'].includes(order), "order must be 'key' or 'queue'")
+  checkOrder(order)
   return {
     subscription: subscriptionOf(options),
     tags: options.tags?.slice(),
@@ -51,8 +51,7 @@ export function closeTimeoutMs(options: CloseOptions): number {
 
 function subscriptionOf(options: ConsumeOptions): Subscription {
   const { group, tags, sql, from = 'first', invisibleMs = 15_000 } = options
-  const problem = groupNameProblem(typeof group === 'string' ? group : '')
-  check(problem === undefined, problem ?? '')
+  checkName(group, groupNameProblem)
   check(tags === undefined || sql === undefined, 'use either tags or sql')
   check(tags === undefined || (Array.isArray(tags) && tags.length > 0), 'tags must list a tag')
   check(sql === undefined || (typeof sql === 'string' && sql.trim() !== ''), 'sql must be a filter')

@@ -1,7 +1,7 @@
 /** The forms in which an application gets a consumer's messages: handlers, and an iterator. */
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { tracingChannel } from 'node:diagnostics_channel'
-import type { Consumer, Delivery, Received } from './api.ts'
+import type { Consumer, Delivery, ProcessTrace, Received } from './api.ts'
 import { type Job, PopConsumer } from './consumer.ts'
 import type { ConsumerSettings } from './consumer-options.ts'
 import { check, checkNames, integer } from './errors.ts'
@@ -41,10 +41,15 @@ export function closedForCaller(closed: Promise<void>): Promise<void> {
 /** Each call gets a copy of the asynchronous context of `consume`, and settles its jobs. */
 function callerOf<Input>(
   handler: (input: Input) => unknown,
-): (consumer: PopConsumer, jobs: readonly Job[], input: Input, trace?: object) => Promise<void> {
+): (
+  consumer: PopConsumer,
+  jobs: readonly Job[],
+  input: Input,
+  trace?: ProcessTrace,
+) => Promise<void> {
   check(typeof handler === 'function', 'a consumer needs options and a handler')
   const inFirstContext = AsyncLocalStorage.snapshot()
-  const traced = (input: Input, trace?: object): unknown =>
+  const traced = (input: Input, trace?: ProcessTrace): unknown =>
     trace ? PROCESS.tracePromise(async () => handler(input), trace) : handler(input)
   return async (consumer, jobs, input, trace) => {
     try {

@@ -15,6 +15,7 @@ const CODES: Readonly<Record<number, MessagingErrorCode>> = {
   [ResponseCode.TOPIC_NOT_EXIST]: 'NOT_FOUND',
   [ResponseCode.SUBSCRIPTION_GROUP_NOT_EXIST]: 'NOT_FOUND',
   [ResponseCode.NO_MESSAGE]: 'NOT_FOUND',
+  [ResponseCode.CONSUMER_NOT_ONLINE]: 'NOT_FOUND',
   [ResponseCode.REQUEST_CODE_NOT_SUPPORTED]: 'BAD_REQUEST',
   [ResponseCode.MESSAGE_ILLEGAL]: 'BAD_REQUEST',
   [ResponseCode.SUBSCRIPTION_PARSE_FAILED]: 'BAD_REQUEST',
@@ -25,6 +26,8 @@ const CODES: Readonly<Record<number, MessagingErrorCode>> = {
 
 export function rejection(server: string, response: RemotingCommand): MessagingError {
   const { code: responseCode, remark = '' } = response
+  // Apache's brokers report an unknown attribute as an internal error.
+  if (/^Unsupported key: /.test(remark)) return unsupported('this setting', remark)
   const isTooLarge =
     responseCode === ResponseCode.MESSAGE_ILLEGAL && /bytes|size|length/.test(remark)
   const code = isTooLarge ? 'TOO_LARGE' : (CODES[responseCode] ?? 'UNAVAILABLE')
@@ -34,6 +37,16 @@ export function rejection(server: string, response: RemotingCommand): MessagingE
       : code === 'UNAVAILABLE' && responseCode !== ResponseCode.GO_AWAY
   const text = `${server} responded with code ${responseCode}: ${remark.slice(0, 1_000)}`
   return new MessagingError(code, text, { responseCode, mayStillCommit })
+}
+
+export function unsupported(what: string, evidence: string, more = ''): MessagingError {
+  const text = `${what} needs RingLedger's brokers, 0.8.0 or newer${more}: ${evidence}`
+  return new MessagingError('BAD_CONFIG', text)
+}
+
+/** For a topic or consumer group. Older releases of Apache's broker have no code for that. */
+export function isMissing({ code, remark = '' }: RemotingCommand): boolean {
+  return CODES[code] === 'NOT_FOUND' || /^No (group|topic) in this broker/.test(remark)
 }
 
 export function isTransient({ code }: MessagingError): boolean {
@@ -64,6 +77,15 @@ export function checkNames(options: object, known: readonly string[]): void {
   for (const name in options) {
     if (!known.includes(name)) check(false, `unknown option ${name}; use ${known.join(', ')}`)
   }
+}
+
+export function checkName(name: string, problemOf: (name: string) => string | undefined): void {
+  const problem = problemOf(typeof name === 'string' ? name : '')
+  check(problem === undefined, problem ?? '')
+}
+
+export function checkOrder(order: string | undefined): void {
+  check([undefined, 'key', 'queue'].includes(order), "order must be 'key' or 'queue'")
 }
 
 export function integer(

@@ -5,6 +5,8 @@
 import { deflateSync } from 'node:zlib'
 import {
   type BatchElement,
+  checkMessage,
+  decodeMessage,
   decompressBody,
   MAX_FRAME_BYTES,
   MAX_PROPERTIES_BYTES,
@@ -36,6 +38,7 @@ const SYSTEM_PROPERTIES: ReadonlySet<string> = new Set(Object.values(PropertyNam
 const MAX_BODY_BYTES = MAX_FRAME_BYTES - 8 * MAX_PROPERTIES_BYTES
 const MAX_DECOMPRESSED_BYTES = 64 * 1024 * 1024
 const COMPRESS_FROM_BYTES = 4_096
+const WITH_CRC = { verifyBodyCrc: true }
 const ZLIB = MessageSysFlag.COMPRESSED | MessageSysFlag.COMPRESSION_ZLIB
 
 const CODECS: Readonly<Record<string, Codec<unknown>>> = {
@@ -180,6 +183,17 @@ function isText(text: string): boolean {
 
 function isWord(text: string, mostCharacters: number): boolean {
   return isText(text) && text.length <= mostCharacters && !text.includes(' ')
+}
+
+/** The messages in the body of a response. */
+export function* storedIn(body: Buffer): Generator<StoredMessage> {
+  for (let at = 0; at < body.length;) {
+    const found = checkMessage(body, at, body.length - at, WITH_CRC)
+    if (found !== 'ok') throw new Error(`a message fails the check '${found}'`)
+    const stored = decodeMessage(body, at)
+    at += stored.totalSize
+    yield stored
+  }
 }
 
 export function idOf({ properties, physicalOffset, storeHost }: StoredMessage): string {

@@ -8,8 +8,6 @@ import { performance } from 'node:perf_hooks'
 import { setImmediate } from 'node:timers'
 import { shellWord } from '@ringledger/base'
 import {
-  checkMessage,
-  decodeMessage,
   isDlqTopic,
   isUnknownCaller,
   ORDERED_SUSPEND_FIELD,
@@ -27,8 +25,8 @@ import {
 } from '@ringledger/protocol'
 import { type ConsumeOptions, MessagingError } from './api.ts'
 import type { Request } from './connection.ts'
-import { rejection } from './errors.ts'
-import { idOf } from './message.ts'
+import { isMissing, rejection } from './errors.ts'
+import { idOf, storedIn } from './message.ts'
 import { MAX_RETRY_DELAY_MS } from './outcomes.ts'
 import type { Route } from './route.ts'
 
@@ -85,7 +83,6 @@ const EMPTY: readonly number[] = [ResponseCode.POLLING_TIMEOUT, ResponseCode.PUL
 const DELAY_LEVELS = [
   1, 5, 10, 30, 60, 120, 180, 240, 300, 360, 420, 480, 540, 600, 1200, 1800, 3600, 7200,
 ]
-const WITH_CRC = { verifyBodyCrc: true }
 
 export class Source {
   readonly brokerName: string
@@ -251,8 +248,7 @@ export class Source {
           ? ' (a consumer needs Sub on it, and with Apache or 0.7.0 also Get)'
           : ''
       const text = `reading the consumer group ${this.#subscription.consumerGroup} failed${hint}: ${message}`
-      const isMissing = message.includes('No group in this broker')
-      throw new MessagingError(isMissing ? 'NOT_FOUND' : code, text, { responseCode })
+      throw new MessagingError(isMissing(response) ? 'NOT_FOUND' : code, text, { responseCode })
     }
     const config = parseJsonBody(response.body) as SubscriptionGroupConfig
     if (!Number.isInteger(config.retryMaxTimes)) throw new Error('a malformed consumer group')
@@ -270,7 +266,7 @@ export class Source {
     }
     if (this.#order === undefined || level === this.#order || level === 'queue') return
     const command = `mqadmin updateSubGroup -g ${shellWord(consumerGroup)} -o true --attributes +order.level=${shellWord(this.#order)}`
-    const text = `the consumer group ${consumerGroup} does not keep the ${this.#order} order on ${this.brokerName}; set it with ${command}, and -c for the cluster`
+    const text = `the consumer group ${consumerGroup} does not keep the ${this.#order} order on ${this.brokerName}; declare it, or set it with ${command}, and -c for the cluster`
     throw new MessagingError('BAD_CONFIG', text)
   }
 
@@ -311,11 +307,7 @@ export class Source {
     if (places.length > 2 * MAX_POP_MESSAGES) throw new Error(`a pop of ${places.length} messages`)
     const hiddenUntilMs = Math.min(performance.now(), poppedByMs) + this.#subscription.invisibleTime
     const messages: Popped[] = []
-    for (let at = 0; at < body.length;) {
-      const found = checkMessage(body, at, body.length - at, WITH_CRC)
-      if (found !== 'ok') throw new Error(`a popped message fails the check '${found}'`)
-      const stored = decodeMessage(body, at)
-      at += stored.totalSize
+    for (const stored of storedIn(body)) {
       const { queueId, queueOffset } = stored
       const index = places.findIndex(
         (one) => one.offset === queueOffset && one.receipt.q === queueId,

@@ -10,13 +10,13 @@ import { type IncomingMessage, request } from 'node:http'
 import { createInterface } from 'node:readline'
 import { text as readText } from 'node:stream/consumers'
 import { fileURLToPath } from 'node:url'
-import { type Client, type ClientOptions, connect } from '@ringledger/messaging'
+import { type Client, type ClientOptions, connect, type Declarations } from '@ringledger/messaging'
 
 export interface BrokerOptions {
-  /** Topics to create, as `name[:TYPE][,attribute=value…]`, for example `orders:FIFO`. */
-  readonly topics?: readonly string[]
-  /** Consumer groups to create, as `name[:FIFO][,attribute=value…]`. */
-  readonly groups?: readonly string[]
+  /** As for `client.declare`, or as `name[:TYPE][,attribute=value…]`, such as `orders:FIFO`. */
+  readonly topics?: Declarations['topics'] | readonly string[]
+  /** As for `client.declare`, or as `name[:FIFO][,attribute=value…]`. */
+  readonly groups?: Declarations['groups'] | readonly string[]
   /** False: asking for a route creates no topic or consumer group, as in production. */
   readonly onDemand?: boolean
   /** Keeps the data there. Default: a temporary directory, which `close` deletes. */
@@ -164,16 +164,13 @@ function commandLineOf(options: BrokerOptions): string[] {
       `unknown option ${unknown}; use topics, groups, onDemand, directory, sqs or settings`,
     )
   }
-  if (![topics, groups].every((list) => Array.isArray(list) && list.every(isString))) {
-    throw new TypeError("topics and groups must be arrays of strings, such as ['orders:FIFO']")
-  }
   return [
     'dev',
     '--port=0',
     '--json',
     '--stop-on-eof',
-    ...topics.map((topic) => `--topic=${topic}`),
-    ...groups.map((group) => `--group=${group}`),
+    ...declaring('topic', topics),
+    ...declaring('group', groups),
     ...(onDemand === false ? ['--no-on-demand'] : []),
     ...(sqs ? ['--sqs-port=0'] : []),
     ...(directory === undefined ? [] : [`--dir=${directory}`]),
@@ -181,6 +178,14 @@ function commandLineOf(options: BrokerOptions): string[] {
   ]
 }
 
-function isString(value: unknown): boolean {
-  return typeof value === 'string'
+function declaring(kind: 'topic' | 'group', given: unknown): string[] {
+  if (!Array.isArray(given) && typeof given === 'object' && given !== null) {
+    return [`--declare=${JSON.stringify({ [`${kind}s`]: given })}`]
+  }
+  if (Array.isArray(given) && given.every((one) => typeof one === 'string')) {
+    return given.map((one) => `--${kind}=${one}`)
+  }
+  throw new TypeError(
+    "topics and groups must be arrays of strings, such as ['orders:FIFO'], or objects",
+  )
 }

@@ -1,6 +1,7 @@
 /** The command line of `ringledger dev`. */
 import { checkAdvertised, checkBindAddress, type HostPort, parseHostPort } from '@ringledger/base'
 import { readOverrides } from '@ringledger/config/source'
+import type { Declarations } from '@ringledger/messaging'
 import { Command, InvalidArgumentError } from 'commander'
 import { DEFAULT_CONSOLE_PORT, readPort } from '../commands/console.ts'
 
@@ -20,6 +21,7 @@ export interface Declaration {
 export interface DevOptions {
   readonly topic: readonly Declaration[]
   readonly group: readonly Declaration[]
+  readonly declare: readonly Declarations[]
   readonly dir?: string
   readonly port: number
   readonly brokerPort: number
@@ -47,6 +49,7 @@ export function devCommand(): Command {
       'create a consumer group; repeatable',
       declarationsOf(['FIFO']),
     )
+    .option('--declare <json>', 'topics and groups, as for declare() in Node.js', readDeclarations)
     .option('--no-on-demand', 'create no topic or consumer group when a client asks for a route')
     .option('--dir <directory>', 'keep the data there (default: temporary)', readDirectory)
     .option('--port <port>', 'name server port; 0 for free ports', readPort, NAME_SERVER_PORT)
@@ -72,6 +75,7 @@ export function readDevOptions(command: Command, argv: readonly string[]): DevOp
   const options = {
     topic: [],
     group: [],
+    declare: [],
     brokerPort: given.port === 0 ? 0 : BROKER_PORT,
     consolePort: given.port === 0 ? 0 : DEFAULT_CONSOLE_PORT,
     ...given,
@@ -100,6 +104,15 @@ function declarationsOf(
       throw new InvalidArgumentError(`The type after the colon can be ${types.join(', ')}.`)
     }
     return [...before, { name, type, attributes: attributes.map(readAttribute) }]
+  }
+}
+
+/** The client checks their content. */
+function readDeclarations(text: string, before: Declarations[] = []): Declarations[] {
+  try {
+    return [...before, JSON.parse(text)]
+  } catch {
+    throw new InvalidArgumentError('It must be JSON, such as {"groups":{"billing":{"retries":3}}}.')
   }
 }
 

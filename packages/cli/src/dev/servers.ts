@@ -19,7 +19,7 @@ import {
   updateTopic,
 } from '@ringledger/mqadmin'
 import { runNameServer } from '@ringledger/name-server'
-import { probePort } from '@ringledger/network'
+import { keptClientOptions, probePort } from '@ringledger/network'
 import { STEER_BROKER, SystemTopic } from '@ringledger/protocol'
 import { hasAuthentication, type NodeSettings } from '@ringledger/settings'
 import { BrokerGroup } from '../commands/broker-group.ts'
@@ -129,6 +129,7 @@ export class DevServers {
     } finally {
       await admin.close()
     }
+    await this.#declareAsClient(nameServerPort, settings)
     // Any earlier, a client could create a declared topic without its type.
     if (settings.development?.createsOnDemand) {
       this.#provide = (topic) => this.#create(connect(), brokerAddr, topic)
@@ -210,6 +211,20 @@ export class DevServers {
           attributes: Object.fromEntries(attributes.map(([key, value]) => [`+${key}`, value])),
         })
         .catch(failing(`the consumer group "${name}"`))
+    }
+  }
+
+  async #declareAsClient(port: number, { access, tls }: NodeSettings): Promise<void> {
+    if (this.#options.declare.length === 0) return
+    const messaging = await import('@ringledger/messaging')
+    await using client = await messaging.connect({
+      nameServers: localAddress(this.#options, port),
+      credentials: access?.firstUsers[0],
+      tls: tls?.client && keptClientOptions(tls.client)(),
+      sendTimeoutMs: REQUEST_TIMEOUT_MS,
+    })
+    for (const declarations of this.#options.declare) {
+      await client.declare(declarations).catch(failing('what is declared'))
     }
   }
 
