@@ -32,7 +32,7 @@ type Change = readonly [string, RegExp, string]
 
 /** The user of docs/operate/three-servers.md. */
 const [USER, SECRET] = ['shop', 'a secret']
-const CA_PATH = '/etc/ringledger/tls/ca.pem'
+export const CA_PATH = '/etc/ringledger/tls/ca.pem'
 const HOME = '/tmp'
 const ACL = 'org.apache.rocketmq.acl.common'
 const HOOK = `new ${ACL}.AclClientRPCHook(new ${ACL}.SessionCredentials("${USER}", "${SECRET}"))`

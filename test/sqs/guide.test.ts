@@ -1,16 +1,15 @@
 /** The guide's examples, against the quick start. */
 import assert from 'node:assert/strict'
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { awsEnvironment } from '../harness/sqs-gateway.ts'
 import { missingTools } from '../support/external-tools.ts'
 import { freeBasePort, QUICK_START_OFFSETS } from '../support/ports.ts'
-import { ROOT, runCommand } from '../support/run-command.ts'
-import { php, python } from './programs.ts'
+import { runCommand } from '../support/run-command.ts'
+import { guidePrograms, php, python } from './programs.ts'
 
-const GUIDE = readFileSync(join(ROOT, 'docs/develop/sqs.md'), 'utf8')
 const SQS_OFFSET = 5
 
 test('curl, Python and PHP pass a message on', {
@@ -43,12 +42,11 @@ test('curl, Python and PHP pass a message on', {
   )
   const programs = { sh: (file) => ({ command: 'sh', args: ['-e', file] }), python, php }
   let output = ''
-  for (const [language, programOf] of Object.entries(programs)) {
-    const code = GUIDE.split(`\`\`\`${language}\n`)[1].split('```')[0]
+  for (const { language, code } of guidePrograms()) {
     const file = join(directory, `example.${language}`)
     assert.ok(code.includes('http://127.0.0.1:9324'))
     writeFileSync(file, code.replaceAll('http://127.0.0.1:9324', endpoint))
-    const { command, args, env } = programOf(file)
+    const { command, args, env } = programs[language](file)
     const options = { cwd: directory, env: { ...awsEnvironment(endpoint, directory), ...env } }
     const result = await runCommand(command, args, options)
     assert.equal(result.code, 0, `${result.stdout}${result.stderr}`)

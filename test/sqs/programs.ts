@@ -1,5 +1,5 @@
 /** Unmodified SQS clients, each with a small application. */
-import { copyFileSync } from 'node:fs'
+import { copyFileSync, readFileSync } from 'node:fs'
 import { delimiter, join, resolve } from 'node:path'
 import type { Program } from '../harness/client-driver.ts'
 import { goProgram } from '../harness/tools.ts'
@@ -10,6 +10,15 @@ const CACHE = new ProgramCache('ringledger-test', 8 * 60_000)
 
 /** The folder of async-aws/illuminate-queue. Debian has Laravel's queue, but no SQS driver for it. */
 export const LARAVEL_SQS_DRIVER: string | undefined = process.env.LARAVEL_SQS_DRIVER
+
+/** The programs of docs/develop/sqs.md, in the order in which they pass a message on. */
+export function guidePrograms(): { language: 'sh' | 'python' | 'php'; code: string }[] {
+  const guide = readFileSync(join(HERE, '../../docs/develop/sqs.md'), 'utf8')
+  return (['sh', 'python', 'php'] as const).map((language) => {
+    const [, rest = ''] = guide.split(`\`\`\`${language}\n`)
+    return { language, code: rest.slice(0, rest.indexOf('```')) }
+  })
+}
 
 /** `file` may be an absolute path. */
 export function python(file: string, ...args: string[]): Program {
