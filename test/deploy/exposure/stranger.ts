@@ -11,7 +11,12 @@ import { join } from 'node:path'
 import { connect as connectTls } from 'node:tls'
 import { type LedgerError, parseHostPort } from '@ringledger/base'
 import { ConnectionPool } from '@ringledger/network'
-import { RequestCode, ResponseCode } from '@ringledger/protocol'
+import {
+  KNOWN_BROKERS_NAMESPACE,
+  RequestCode,
+  ResponseCode,
+  SUPERSEDED_NAMESPACE,
+} from '@ringledger/protocol'
 import { READING } from '../../../packages/console/src/console-commands.ts'
 import {
   framed,
@@ -38,6 +43,15 @@ const FIELDS = {
   ...{ topic: NAMED_TOPIC, consumerGroup: 'G', group: 'G', producerGroup: 'G', queueId: '0' },
   ...{ brokerName: 'broker-a', cluster: 'DefaultCluster', clusterName: 'DefaultCluster' },
 }
+const REMOTING_REQUESTS: readonly (readonly [name: string, code: number, ext?: object])[] = [
+  ...Object.entries(RequestCode),
+  ...[KNOWN_BROKERS_NAMESPACE, SUPERSEDED_NAMESPACE].flatMap((namespace) =>
+    (['GET_KV_CONFIG', 'GET_KVLIST_BY_NAMESPACE'] as const).map(
+      (name) =>
+        [`${name} ${namespace}`, RequestCode[name], { namespace, key: 'broker-a' }] as const,
+    ),
+  ),
+]
 const [topic, group] = [{ name: NAMED_TOPIC }, { name: 'G' }]
 const receipt = { messageId: 'id', receiptHandle: 'handle' }
 /** For every call, which takes the fields that it has. A malformed one fails before its check. */
@@ -65,13 +79,13 @@ function dial({ address, hasTls }: Target, protocols: string[] = []): Socket {
 async function remoting({ address, hasTls }: Target, note: Note): Promise<void> {
   const tls = hasTls ? { ...NO_TLS_FILES, verifiesServer: false } : undefined
   const pool = new ConnectionPool({ tls, connectTimeoutMs: SILENCE_MS })
-  const ask = (code: number) =>
-    pool.request(address, { code, ext: FIELDS, language: 'JAVA' }, SILENCE_MS)
+  const ask = (code: number, more?: object) =>
+    pool.request(address, { code, ext: { ...FIELDS, ...more }, language: 'JAVA' }, SILENCE_MS)
   const speaksIt = await ask(RequestCode.GET_ALL_TOPIC_CONFIG).then(Boolean, () => false)
   // One at a time, because a request may end its connection.
-  for (const [name, code] of speaksIt ? Object.entries(RequestCode) : []) {
+  for (const [name, code, more] of speaksIt ? REMOTING_REQUESTS : []) {
     try {
-      const { code: result, remark, ext, body } = await ask(code)
+      const { code: result, remark, ext, body } = await ask(code, more)
       const outcome = result === ResponseCode.SUCCESS ? name : `${name} (${result} ${remark})`
       const text = JSON.stringify([remark, ext, String(body)])
       note(REJECTIONS.includes(result) ? undefined : outcome, text)

@@ -14,6 +14,8 @@ const PUBLIC: readonly string[] = [
   'remoting GET_ROUTEINFO_BY_TOPIC',
   // For relays, which have no credentials. Its names and addresses are those of the routes.
   'remoting GET_BROKER_CLUSTER_INFO',
+  // A lost site asks whether its own group id is superseded. The stranger knows none.
+  'remoting GET_KV_CONFIG RINGLEDGER_SUPERSEDED (22 No config item, Namespace: RINGLEDGER_SUPERSEDED Key: broker-a)',
 ]
 
 /** `mqadmin` commands that give a deployment something to hide. */
