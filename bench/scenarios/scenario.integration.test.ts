@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict'
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { chmodSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { noLab } from '../../test/gray/lab.ts'
+import { missingTools } from '../../test/support/external-tools.ts'
 import { ROOT, runCommand } from '../../test/support/run-command.ts'
 import type { Run } from '../reports/page.ts'
 import { machine } from '../reports/report.ts'
@@ -118,4 +119,16 @@ test('peers checkout reports both sides of a secured load, and their ratio', asy
   assert.ok(other > 0 && own > 0, stdout)
   assert.deepEqual([figures.lowestRatio, figures.highestRatio], [own / other, own / other])
   assert.equal(points[0].group, 'start 1, secured')
+})
+
+test('peers job-queues finishes every job of every load once, on all three systems', {
+  skip: missingTools('redis-server', 'pg_lsclusters'),
+}, async () => {
+  const json = join(directory, 'figures.json')
+  // PostgreSQL has its own user.
+  chmodSync(directory, 0o711)
+  const { code, stdout, stderr } = await run('peers/job-queues', '--quick', '--json', json)
+  assert.equal(code, 0, stdout + stderr)
+  const [{ points }] = (JSON.parse(readFileSync(json, 'utf8')) as Run).outcomes
+  assert.equal(points.filter(({ figures }) => figures.p99Ms >= figures.p50Ms).length, 15, stdout)
 })

@@ -21,6 +21,8 @@ export type ExternalTool =
   | 'curl'
   | 'php'
   | 'openssl'
+  | 'redis-server'
+  | 'pg_lsclusters'
   | 'systemd-nspawn'
   | 'nft'
   | 'helm'
@@ -50,6 +52,8 @@ const HOW: Readonly<Record<ExternalTool, { args: string[]; install: string }>> =
   curl: { args: ['--version'], install: 'curl' },
   php: { args: ['--version'], install: "Debian's php-symfony-amazon-sqs-messenger" },
   openssl: { args: ['version'], install: 'OpenSSL' },
+  'redis-server': { args: ['--version'], install: "Debian's redis-server" },
+  pg_lsclusters: { args: [], install: "Debian's postgresql" },
   gcc: { args: ['--version'], install: 'GCC 16 and the headers of libc' },
   nft: { args: ['--version'], install: 'nftables' },
   helm: { args: ['version'], install: "Helm, such as conda-forge's kubernetes-helm" },

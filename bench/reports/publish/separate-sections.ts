@@ -12,6 +12,7 @@ const TITLES = [
   'Backlog of one replica',
   'SQS gateway',
   'Node.js clients',
+  'Job queues',
   'Distance between replicas',
 ] as const
 

@@ -4,25 +4,22 @@
  * Throughputs are not comparable, because that server syncs nothing before it acknowledges.
  */
 import { readFileSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import type { Cluster } from '../../../test/harness/cluster.ts'
-import { OwnProcess } from '../../../test/harness/line-process.ts'
 import { createConsumerGroups } from '../../load/flow/consumer-group.ts'
 import { withBrokers } from '../../load/resilience/group.ts'
 import { metricText } from '../../reports/figures-table.ts'
-import { median } from '../../reports/median.ts'
 import { table } from '../../reports/publish/figures.ts'
 import { withSeparateSection } from '../../reports/publish/separate-sections.ts'
 import { fillTemplate } from '../../reports/publish/template.ts'
 import { type Machine, machine } from '../../reports/report.ts'
 import type { Context, MetricsSnapshot, Scenario } from '../scenario.ts'
+import { figuresOfChild, mediansOf } from './child-figures.ts'
 import { startSingleNats } from './nats.ts'
 import type { Job } from './node-clients/measure.ts'
-import { nodeClientModules } from './programs.ts'
+import { nodeModules } from './programs.ts'
 
 const PAGE = new URL('../../../docs/performance.md', import.meta.url)
-const PROGRAM = fileURLToPath(new URL('./node-clients/measure.ts', import.meta.url))
+const PROGRAM = new URL('./node-clients/measure.ts', import.meta.url)
 const QUEUES = 4
 const BODY_BYTES = 1024
 const IN_FLIGHT = [256, 1] as const
@@ -81,7 +78,7 @@ async function measureAll(cluster: Cluster, context: Context): Promise<Results> 
         messages: context.quick ? QUICK_MESSAGES : (messages[phase] as number),
         group: `${topic}-${inFlight}`,
       }))
-      const target = { address: addresses[client], topic, modules: nodeClientModules() }
+      const target = { address: addresses[client], topic, modules: nodeModules('node-clients') }
       rounds[at]?.push(await measure(cluster, { ...target, client, bodyBytes: BODY_BYTES, phases }))
     }
   }
@@ -95,24 +92,7 @@ async function measure(cluster: Cluster, job: Job): Promise<MetricsSnapshot[]> {
   await createConsumerGroups(
     job.phases.map(({ group }) => ({ ...broker, ...start, group, consumers: 1 })),
   )
-  const logPath = join(cluster.directory, 'logs', `${job.topic}.log`)
-  const env = { ...process.env, HOME: cluster.directory }
-  const args = [PROGRAM, JSON.stringify(job)]
-  const lines: string[] = []
-  const child = new OwnProcess({ command: process.execPath, args, env, logPath }, (line) => {
-    if (line.startsWith('{')) lines.push(line)
-  })
-  await child.closed()
-  if (child.exitCode === 0) return lines.map((line) => JSON.parse(line) as MetricsSnapshot)
-  throw new Error(`${job.client} failed: ${readFileSync(logPath, 'utf8')}`)
-}
-
-function mediansOf(rounds: readonly MetricsSnapshot[][]): MetricsSnapshot[] {
-  return (rounds[0] ?? []).map((figures, phase) => {
-    const medianOf = (name: string): number =>
-      median(rounds.map((round) => round[phase]?.[name] ?? Number.NaN))
-    return Object.fromEntries(Object.keys(figures).map((name) => [name, medianOf(name)]))
-  })
+  return await figuresOfChild(PROGRAM, job, cluster.directory)
 }
 
 /** With one in flight, the goal is nats.js. */

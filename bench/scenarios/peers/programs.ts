@@ -32,10 +32,10 @@ export function goProgram(name: 'nats' | 'hashicorp-raft'): string {
   return join(directory, `${name}-peer`)
 }
 
-/** The directory in which the other Node.js clients are installed. */
-export function nodeClientModules(): string {
-  const list = join(directoryOf('./node-clients/'), 'package.json')
-  return CACHE.once('node-clients', [list], (made) => {
+/** The directory in which the npm packages of that folder of peers are installed. */
+export function nodeModules(name: 'node-clients' | 'job-queues'): string {
+  const list = join(directoryOf(`./${name}/`), 'package.json')
+  return CACHE.once(name, [list], (made) => {
     copyFileSync(list, join(made, 'package.json'))
     CACHE.run('npm', ['install', '--silent', '--ignore-scripts'], made)
   })
