@@ -91,8 +91,7 @@ export class PopConsumer {
     const timer = setTimeout(() => {
       for (const job of this.#runningJobs()) {
         this.#giveBack(job)
-        abort(job, unfinished())
-        this.#report(job, job.controller?.signal.reason)
+        this.#abandon(job, unfinished())
       }
     }, closeTimeoutMs(options))
     this.#stop()
@@ -381,9 +380,14 @@ export class PopConsumer {
       this.#remove(job)
       if (!wasRunning) continue
       const text = `the message ${idOf(job.popped.stored)} could not be kept hidden, and will be redelivered`
-      abort(job, new MessagingError('TIMEOUT', text, { cause }))
-      this.#report(job, job.controller?.signal.reason)
+      this.#abandon(job, new MessagingError('TIMEOUT', text, { cause }))
     }
+  }
+
+  /** Its handler still runs, but no longer has the message. */
+  #abandon(job: Job, reason: MessagingError): void {
+    abort(job, reason)
+    this.#report(job, reason)
   }
 
   #interrupt(job: Job, reason: MessagingError): void {

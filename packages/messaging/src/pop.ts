@@ -10,6 +10,7 @@ import { shellWord } from '@ringledger/base'
 import {
   isDlqTopic,
   isUnknownCaller,
+  MAX_REASON_LENGTH,
   ORDERED_SUSPEND_FIELD,
   orderLevelOf,
   parseJsonBody,
@@ -77,7 +78,6 @@ const CONFIG_MS = 30_000
 const MAX_ACKS = 1_024
 /** Brokers reject a larger bit set. */
 const MAX_BITS = 1_024
-const MAX_REASON_LENGTH = 500
 const EMPTY: readonly number[] = [ResponseCode.POLLING_TIMEOUT, ResponseCode.PULL_NOT_FOUND]
 /** The default of `messageDelayLevel`, in seconds. */
 const DELAY_LEVELS = [

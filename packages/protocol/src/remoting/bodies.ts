@@ -76,6 +76,8 @@ export interface SubscriptionGroupConfig {
 export const NEW_GROUP_FIELD = 'newGroup'
 /** Another: an ordered message that a consumer gives back with `suspend` uses no attempt. */
 export const ORDERED_SUSPEND_FIELD = 'suspendsOrdered'
+/** Of the field `reason` of a send-back, in characters. The dead letter keeps no more of it. */
+export const MAX_REASON_LENGTH = 500
 /**
  * Of a batch send: `store.once` drops each duplicate in it, and not only a whole repeated batch.
  * Other brokers ignore it, so a client asks first: the response to a heartbeat repeats the field.

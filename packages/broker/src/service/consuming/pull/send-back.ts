@@ -7,6 +7,7 @@ import {
   extInt,
   extLong,
   isWriteable,
+  MAX_REASON_LENGTH,
   type MessageCopy,
   MessageSysFlag,
   MessageView,
@@ -45,7 +46,6 @@ import type { ConsumingContext, Handler, Needs } from '../context.ts'
 
 /** Delay level of the first retry; each further one waits a level longer. */
 const FIRST_RETRY_LEVEL = 3
-const MAX_REASON_LENGTH = 500
 const NO_BODY = Buffer.alloc(0)
 
 export interface SendBack {
