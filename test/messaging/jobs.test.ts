@@ -1,16 +1,20 @@
 /**
- * Random handlers, restarts and pauses of the real client, on three replicas with users. The seed
- * decides the calls, but not how the sockets interleave them. `JOB_SEEDS=from,count` runs others.
+ * Random handlers, restarts and pauses of the real client, and outbox relays that repeat rows.
+ * They run with users on three replicas, every other seed also on a second broker group, and
+ * retention deletes whatever it may. The seed decides the calls, but not how the sockets interleave
+ * them. `JOB_SEEDS=from,count` runs others.
  */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
+import { readdirSync } from 'node:fs'
 import { after, before, describe, test } from 'node:test'
 import { randomBetween, seededRandom } from '@ringledger/base'
-import { RetryAfter, Unrecoverable } from '@ringledger/messaging'
-import { decodeMessage, msgTotalSize, PropertyName, RequestCode } from '@ringledger/protocol'
+import { type Client, connect, RetryAfter, Unrecoverable } from '@ringledger/messaging'
+import { RequestCode } from '@ringledger/protocol'
 import { Cluster, STEADY_LEADER } from '../harness/cluster.ts'
 import { eventually } from '../harness/eventually.ts'
 import { mqadminAt } from '../harness/mqadmin.ts'
+import { ask } from '../harness/name-server.ts'
 import { ADMIN, range, Site, USER_SETTINGS } from './site.ts'
 
 const [FROM, COUNT] = (process.env.JOB_SEEDS ?? '1,18').split(',').map(Number)
@@ -20,18 +24,33 @@ const ORDERS = {
   queue: { consumeMessageOrderly: true },
   key: { consumeMessageOrderly: true, attributes: { '+order.level': 'key' } },
 }
+/** A few dozen jobs fill a segment, which expires at once. */
+const RETENTION = {
+  ...{ mappedFileSizeCommitLog: '98304', maxMessageSize: '32768' },
+  ...{ fileReservedTime: '0', deleteWhen: range(24).join(';'), cleanResourceInterval: '200' },
+}
+const PADDING = { padding: 'x'.repeat(1_000) }
 const nextTurn = () => new Promise(setImmediate)
-const site = new Site()
-let cluster: Cluster
+const [site, secondSite] = [new Site(), new Site()]
+let [cluster, second]: Cluster[] = []
+let admin: Client
 
 before(async () => {
   const innerClientAuthenticationCredentials = JSON.stringify(ADMIN)
-  const settings = { ...STEADY_LEADER, ...USER_SETTINGS, innerClientAuthenticationCredentials }
+  const users = { ...USER_SETTINGS, innerClientAuthenticationCredentials }
+  const settings = { ...STEADY_LEADER, ...RETENTION, ...users }
   cluster = await Cluster.start({ nodes: 3, settings })
-  site.nameServer = cluster.nameServer
+  second = await Cluster.start({ nodes: 1, settings, beside: { cluster, name: 'Second' } })
+  site.nameServer = secondSite.nameServer = cluster.nameServer
   site.broker = cluster.addressOf(await cluster.leader())
+  secondSite.broker = second.addressOf('n0')
+  admin = await connect({ ...site.options, tls: undefined, credentials: ADMIN })
 })
-after(() => cluster.stop())
+after(async () => {
+  await admin?.close()
+  await second?.stop()
+  await cluster?.stop()
+})
 
 function compute(forMs: number): void {
   for (const untilMs = performance.now() + forMs; performance.now() < untilMs;);
@@ -52,24 +71,52 @@ function outcomeOf(error: unknown): string {
   return error instanceof RetryAfter || error.code === 'CLOSED' ? 'returned' : 'failed'
 }
 
-/** Workers that are restarted and paused after random calls, until every job has ended. */
-async function run(t, seed: number, onCall?: () => void) {
-  const random = seededRandom(seed)
+async function prepare(t, seed: number, retries: number) {
   const order = Object.keys(ORDERS)[seed % 3]
-  // A response that a failover loses has used an attempt.
-  const retries = onCall ? 100 : [0, 1, 3][Math.floor(seed / 3) % 3]
-  const group = await site.create({
-    queues: 2,
-    group: { ...ORDERS[order], retryMaxTimes: retries },
-  })
+  const config = { ...ORDERS[order], retryMaxTimes: retries }
+  const options = { queues: 2, attributes: '+store.once=true', group: config }
+  const group = await site.create(options)
   const credentials = await site.createWorker(group)
+  if (seed % 2 === 0) {
+    await secondSite.create({ ...options, name: group })
+    await secondSite.createWorker(group)
+    const route = { code: RequestCode.GET_ROUTEINFO_BY_TOPIC, ext: { topic: group } }
+    const isKnown = async () => (await ask(site.nameServer, route)).body.includes('Second')
+    await eventually(async () => (await isKnown()) || undefined, { what: `the route of ${group}` })
+  }
   const open = async () => {
     const { client } = await site.connect(t, { tls: undefined, credentials })
     return client.topic(group, { valueEncoding: 'json' })
   }
+  return { seed, order, retries, group, topics: [await open(), await open()] }
+}
+
+/** Each of the topic handles sends all jobs, a little ahead of the workers, and some of them twice. */
+async function relay({ group, topics }, keys: string[], random, ended: Set<number>): Promise<void> {
+  // Deduplication needs the first copy, so a consumer group keeps the log meanwhile.
+  const keeper = admin.group(`${group}-keeper`)
+  await keeper.seek(group, new Date(0))
+  const optionsOf = (job) => ({ id: `job-${job}`, orderKey: keys[job], properties: PADDING })
+  const sendInParts = async (topic) => {
+    for (let sent = 0; sent < JOBS;) {
+      const what = `the end of ${sent - 20} jobs of ${group}`
+      await eventually(async () => ended.size >= sent - 20 || undefined, { what, pauseMs: 20 })
+      const from = Math.max(0, sent - randomBetween(random, 0, 4))
+      sent = Math.min(JOBS, sent + randomBetween(random, 1, 16))
+      await topic.sendAll(range(sent).slice(from), optionsOf)
+    }
+  }
+  await Promise.all(topics.map(sendInParts))
+  await keeper.seek(group, new Date(Date.now() + 3_600_000))
+}
+
+/** Workers that are restarted and paused after random calls, until every job has ended. */
+async function run(setup, onCall?: () => void) {
+  const { seed, group, topics } = setup
+  const random = seededRandom(seed)
   const keys = range(JOBS).map(() => `key-${randomBetween(random, 0, 5)}`)
   const [calls, ended, allEnded] = [[], new Set(), Promise.withResolvers()]
-  const workers = []
+  const workers = topics.map((topic) => ({ topic }))
   const restart = (worker, timeoutMs: number) => {
     const closed = worker.consumer?.close({ timeoutMs })
     const concurrency = randomBetween(random, 1, 6)
@@ -111,24 +158,18 @@ async function run(t, seed: number, onCall?: () => void) {
     }
     end()
   }
-  const topic = await open()
-  await topic.sendAll(range(JOBS), (job) => ({ orderKey: keys[job] }))
-  workers.push({ topic }, { topic: await open() })
   for (const worker of workers) restart(worker, 0)
+  await Promise.all(workers.map(({ consumer }) => consumer.ready))
+  await relay(setup, keys, random, ended)
   await allEnded.promise
-  return { group, order, retries, calls }
+  return { ...setup, calls }
 }
 
 /** By job, with their reasons. */
 async function deadLetters(group: string, expectedCount: number): Promise<Map<number, string>> {
   const list = async () => {
-    const reasons = new Map<number, string>()
-    const ext = { group, queueId: '0', fromOffset: '0', toOffset: `${2 * JOBS}` }
-    const { body } = await site.admin(RequestCode.GET_DEAD_LETTERS, ext)
-    for (let at = 0; at < body.length; at += msgTotalSize(body, at)) {
-      const letter = decodeMessage(body, at)
-      reasons.set(Number(letter.body), letter.properties.get(PropertyName.FAILURE_REASON))
-    }
+    const letters = await Array.fromAsync(admin.group(group).deadLetters())
+    const reasons = new Map(letters.map(({ value, reason }) => [Number(value), reason]))
     return reasons.size >= expectedCount ? reasons : undefined
   }
   return await eventually(list, { what: `the dead letters of ${group}` })
@@ -163,7 +204,7 @@ describe('without a fault, attempts are the failed calls, and no job runs twice'
 }, () => {
   for (let seed = FROM; seed < FROM + COUNT; seed++) {
     test(`seed ${seed}`, async (t) => {
-      const result = await run(t, seed)
+      const result = await run(await prepare(t, seed, [0, 1, 3][Math.floor(seed / 3) % 3]))
       checkOrder(result)
       await checkCalm(result)
     })
@@ -191,7 +232,9 @@ test('through failovers, keys keep their order, and only failed jobs become dead
     const signal = { 100: 'SIGKILL', 200: 'SIGTERM' }[++count]
     if (signal !== undefined) failovers = failovers.then(() => failOver(signal))
   }
-  const results = await Promise.all(range(6).map((at) => run(t, FROM + at, onCall)))
+  // A response that a failover loses has used an attempt.
+  const setups = await Promise.all(range(6).map((at) => prepare(t, FROM + at, 100)))
+  const results = await Promise.all(setups.map((setup) => run(setup, onCall)))
   await failovers
   site.broker = cluster.addressOf(await cluster.leader())
   for (const result of results) {
@@ -203,5 +246,14 @@ test('through failovers, keys keep their order, and only failed jobs become dead
       assert.ok(done.has(job) || letters.has(job), `${job} is lost`)
       assert.ok(!letters.has(job) || given.some((one) => one.job === job), `${job} has not failed`)
     }
+  }
+})
+
+test('retention has deleted segments of both broker groups', () => {
+  for (const store of [cluster.storeOf('n0'), second.storeOf('n0')]) {
+    const segments = readdirSync(store, { recursive: true }).filter((path) =>
+      /data.\d{20}$/.test(path),
+    )
+    assert.ok(segments.length > 0 && !segments.some((path) => /0{20}$/.test(path)), `${segments}`)
   }
 })

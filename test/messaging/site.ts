@@ -76,8 +76,13 @@ export class Site {
   }
 
   /** Creates a topic and a consumer group of one new name. Retries follow after 100 ms. */
-  async create({ prefix = 'shop', queues = 4, attributes = '', group = {} } = {}): Promise<string> {
-    const name = `${prefix}${++this.#count}`
+  async create({
+    prefix = 'shop',
+    name = `${prefix}${++this.#count}`,
+    queues = 4,
+    attributes = '',
+    group = {},
+  } = {}): Promise<string> {
     await createTopic(this.broker, this.nameServer, name, queues, attributes, ADMIN)
     const groupRetryPolicy = { type: 'CUSTOMIZED', customizedRetryPolicy: { next: [100] } }
     const config = { ...defaultSubscriptionGroupConfig(name), groupRetryPolicy, ...group }
