@@ -59,6 +59,25 @@ export const QUEUES: Bug[] = bugSet('queues', { oracle: 'model', from: 490_000_0
     edits: [[`${SERVICE}/common/messages/deduplicator.ts`, 'wanted.sinceMs !== undefined ||', '']],
   },
   {
+    name: 'overtakes-moved',
+    breaks: 'a FIFO message passes an earlier one that retention has moved',
+    from: 492_000_000,
+    edits: [[`${POP}/order/head-reader.ts`, ' && !this.#windows.followsMoved(head)', '']],
+  },
+  {
+    name: 'moved-never-expire',
+    breaks: 'a move begins the retention period again',
+    from: 492_000_000,
+    failure: /after its retention period/,
+    edits: [
+      [
+        `${SERVICE}/common/messages/moved-messages.ts`,
+        'stampedMs || storeTimestampMs',
+        'storeTimestampMs',
+      ],
+    ],
+  },
+  {
     name: 'no-first-offsets',
     breaks: 'no offset marks the backlog of a queue from which nobody has received',
     oracle: 'test',

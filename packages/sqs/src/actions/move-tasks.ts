@@ -15,7 +15,7 @@ import { contentOf } from './messages.ts'
 import { moveMessage } from './moves.ts'
 import { arnOf, redriveTargetOf } from './queue-attributes.ts'
 import { changeQueue } from './queue-changes.ts'
-import { checkVisible, countsOf } from './queue-queries.ts'
+import { countsOf, findVisible } from './queue-queries.ts'
 import { changeVisibility, handleOf } from './receipts.ts'
 import { Receive } from './receives.ts'
 
@@ -80,11 +80,7 @@ export async function startMessageMoveTask(
   services: Services,
 ): Promise<object> {
   const { cluster, queues, moveTasks } = services
-  const source = await checkVisible(
-    await queues.find(SourceArn).catch(asNotFound),
-    caller,
-    services,
-  )
+  const source = await findVisible(SourceArn, caller, services).catch(asNotFound)
   const all = await queues.list(cluster.allGroups())
   if (!all.some((queue) => redriveTargetOf(queue) === source.name)) {
     throw invalid(`${source.name} is not the dead-letter queue of any queue`)
@@ -124,8 +120,7 @@ export async function listMessageMoveTasks(
   caller: Caller,
   services: Services,
 ): Promise<object> {
-  const found = await services.queues.find(SourceArn).catch(asNotFound)
-  const queue = await checkVisible(found, caller, services)
+  const queue = await findVisible(SourceArn, caller, services).catch(asNotFound)
   const task = taskOf(queue)
   const result = task && {
     TaskHandle: task.status === RUNNING ? taskHandleOf(queue, task) : undefined,

@@ -3,8 +3,7 @@
  * counts and have only `Pub`. Invariant: a user sees only queues whose topic it may access.
  */
 
-import type { PendingCount } from '@ringledger/protocol'
-import { asJsonObject, RequestCode } from '@ringledger/protocol'
+import { asJsonObject, type PendingCount, RequestCode } from '@ringledger/protocol'
 import type { BrokerGroup } from '../cluster/broker-group.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import type { Queue, QueueSettings } from '../cluster/queues.ts'
@@ -40,12 +39,21 @@ export async function checkVisible(
   )
 }
 
+/** @throws SqsError */
+export async function findVisible(
+  address: string,
+  caller: Caller,
+  services: Services,
+): Promise<Queue> {
+  return await checkVisible(await services.queues.find(address), caller, services)
+}
+
 export async function getQueueUrl(
   { QueueName }: Requests['GetQueueUrl'],
   caller: Caller,
   services: Services,
 ): Promise<object> {
-  const queue = await checkVisible(await services.queues.find(QueueName), caller, services)
+  const queue = await findVisible(QueueName, caller, services)
   return { QueueUrl: urlOf(queue.name, caller) }
 }
 
@@ -54,12 +62,12 @@ export async function getQueueAttributes(
   caller: Caller,
   services: Services,
 ): Promise<object> {
-  const { cluster, queues } = services
+  const { cluster } = services
   const unknown = AttributeNames.find((name) => !isQueueAttribute(name))
   if (unknown !== undefined) {
     throw new SqsError('InvalidAttributeName', `queues have no attribute ${quoted(unknown)}`)
   }
-  const queue = await checkVisible(await queues.find(QueueUrl), caller, services)
+  const queue = await findVisible(QueueUrl, caller, services)
   if (!queue.isFifo && AttributeNames.includes('FifoQueue')) {
     throw new SqsError('InvalidAttributeName', 'a standard queue has no attribute FifoQueue')
   }
@@ -82,7 +90,7 @@ export async function listQueueTags(
   caller: Caller,
   services: Services,
 ): Promise<object> {
-  const tags = tagsOf(await checkVisible(await services.queues.find(QueueUrl), caller, services))
+  const tags = tagsOf(await findVisible(QueueUrl, caller, services))
   return { Tags: tags.length > 0 ? Object.fromEntries(tags) : undefined }
 }
 
@@ -133,11 +141,7 @@ export async function listDeadLetterSourceQueues(
   caller: Caller,
   services: Services,
 ): Promise<object> {
-  const { name } = await checkVisible(
-    await services.queues.find(request.QueueUrl),
-    caller,
-    services,
-  )
+  const { name } = await findVisible(request.QueueUrl, caller, services)
   const fits = (queue: QueueSettings): boolean => redriveTargetOf(queue) === name
   const { urls, NextToken } = await pageOf(request, fits, caller, services)
   return { queueUrls: urls, NextToken }

@@ -79,10 +79,12 @@ async function sendAll(
   const queue = await services.queues.find(url)
   if (queue.isFifo) for (const entry of entries) checkFifoFields(entry, queue)
   const prepared = entries.map((entry) => attempted(() => sendOf(entry, queue, caller)))
-  // A call goes to one broker group, so its messages must have the same key.
-  const byKey = Map.groupBy(
-    prepared.filter(isJob),
-    (one) => one.message.systemProperties?.messageGroup,
+  // A call goes to one broker group, so with several its messages must have the same key.
+  const isSpread =
+    queue.parts.length < services.cluster.states.length ||
+    queue.parts.filter(({ topic }) => topic !== undefined).length > 1
+  const byKey = Map.groupBy(prepared.filter(isJob), ({ message }) =>
+    isSpread ? message.systemProperties?.messageGroup : undefined,
   )
   const send = queue.isFifo ? storeInTurn : store
   await Promise.all(
@@ -113,7 +115,7 @@ async function storeInTurn(
 
 /** With the same type, so that it is repeated exactly if the earlier entry is. */
 function following({ type, message }: SqsError): SqsError {
-  return new SqsError(type, `an earlier entry of its message group has failed: ${message}`)
+  return new SqsError(type, `an earlier entry of its batch has failed: ${message}`)
 }
 
 /** Gives each send its outcome. */

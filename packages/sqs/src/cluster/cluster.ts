@@ -4,8 +4,7 @@
  */
 import { randomInt } from 'node:crypto'
 import { setTimeout as delay } from 'node:timers/promises'
-import type { Guard } from '@ringledger/base'
-import { type EventLog, LedgerError } from '@ringledger/base'
+import { type EventLog, type Guard, LedgerError } from '@ringledger/base'
 import {
   Admin,
   AdminError,
@@ -15,8 +14,7 @@ import {
   type NameServers,
   promptlyKnownBrokers,
 } from '@ringledger/mqadmin'
-import type { TlsClientSettings } from '@ringledger/network'
-import { ConnectionPool, keptClientOptions } from '@ringledger/network'
+import { ConnectionPool, keptClientOptions, type TlsClientSettings } from '@ringledger/network'
 import {
   asJsonObject,
   type JsonObject,

@@ -13,12 +13,9 @@ export function storeTimeAt(
   queueOffset: number,
 ): number {
   // Callers ask for many queues, whose reads are thus fetched together.
-  return orWhenPending(-1, () => (queue ? readStoreTime(context, queue, queueOffset) : -1))
-}
-
-/** The same, but it aborts its attempt to wait for the disk. */
-export function readStoreTime({ store }: Needs<'store'>, queue: QueueView, offset: number): number {
-  if (!queue.unitAt(offset, unit)) return -1
-  const { physicalOffset, sizeBytes } = unit
-  return orWhenCorrupt(-1, () => store.reader.storeTimestampAt(physicalOffset, sizeBytes))
+  return orWhenPending(-1, () => {
+    if (queue === undefined || !queue.unitAt(queueOffset, unit)) return -1
+    const { physicalOffset, sizeBytes } = unit
+    return orWhenCorrupt(-1, () => context.store.reader.storeTimestampAt(physicalOffset, sizeBytes))
+  })
 }

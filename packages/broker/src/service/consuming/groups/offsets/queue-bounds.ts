@@ -10,8 +10,7 @@ import type { GroupQueue } from '../../../common/context/open-work.ts'
 import { QueueMap } from '../../../common/context/queue-map.ts'
 import type { QueueView } from '../../../common/context/store-view.ts'
 import { sentMsOf } from '../../../common/messages/moved-messages.ts'
-import { peekKept } from '../../../common/messages/queue-reader.ts'
-import { readStoreTime } from '../../../common/messages/store-time.ts'
+import { keptStoreTimeAt, peekKept } from '../../../common/messages/queue-reader.ts'
 import type { MissedMessages } from './missed-messages.ts'
 
 const COPIES_PER_STEP = 256
@@ -60,7 +59,7 @@ export class QueueBounds {
     const untilMs = context.clock.wallMs() - delayMs
     const offset = firstStoredAfter(context, queue, from, untilMs, true)
     this.#obtain(queue, group).visibleTo = offset
-    return offset < maxOffset ? readStoreTime(context, queue, offset) - untilMs : delayMs
+    return offset < maxOffset ? keptStoreTimeAt(context, queue, offset) - untilMs : delayMs
   }
 
   /** Updates `expiredTo`. True: further messages may have expired. Runs as an attempt. */
@@ -110,7 +109,8 @@ function firstStoredAfter(
   isUnreadableOld: boolean,
 ): number {
   const isOld = (offset: number): boolean => {
-    const storedMs = readStoreTime(context, queue, offset)
+    const storedMs = keptStoreTimeAt(context, queue, offset)
+    context.store.reads.abortIfMissed()
     return storedMs < 0 ? isUnreadableOld : storedMs <= timeMs
   }
   if (from >= queue.maxOffset || !isOld(from)) return from

@@ -185,8 +185,8 @@ export class Windows {
   }
 
   /**
-   * The retry topic of a FIFO queue has its oldest messages. The first of its topic wait until
-   * their keys are known, and are then postponed while it has the same key.
+   * The retry topic of a FIFO queue has its oldest messages. A message of its topic is postponed
+   * while the retry topic may have one of the same key.
    */
   followsMoved(head: WindowEntry): boolean {
     const { clock, offsets, store } = this.#context
@@ -203,7 +203,7 @@ export class Windows {
     })
   }
 
-  /** After a change in a retry topic's window. */
+  /** After a change of a delivery, which may have freed a key in a retry topic. */
   releaseBehind({ topic, group }: PoppedQueue): void {
     if (this.#behindMoved.size === 0 || !isRetryTopic(topic)) return
     for (const head of this.#behindMoved) {

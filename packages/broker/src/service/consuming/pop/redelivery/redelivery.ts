@@ -28,6 +28,7 @@ import {
   type RetryTarget,
 } from '../../../common/retries/retry-writer.ts'
 import { StatName } from '../../../common/stats/stats.ts'
+import { bitCount } from '../../backlog/consumer-lag.ts'
 import { storeExpiredPops } from '../../backlog/expired-pops.ts'
 import { countGivenUp } from '../../backlog/message-accounting.ts'
 import type { Needs } from '../../context.ts'
@@ -286,12 +287,6 @@ function causeOf(checkpoint: Checkpoint, isOfQueue: boolean): RetryCause {
   const popTime = String(((isOfQueue && checkpoint.former) || checkpoint).popTimeMs)
   if (checkpoint.isSuspended) return { reason: 'suspended', popTime, isOfQueue }
   return { reason: endsInSilence(checkpoint) ? 'timedOut' : 'failed', popTime, isOfQueue }
-}
-
-function bitCount(mask: number): number {
-  let count = 0
-  for (let left = mask; left !== 0; left &= left - 1) count += 1
-  return count
 }
 
 /**
