@@ -15,12 +15,14 @@ export interface RunningGateway {
   readonly endpoint: string
   /** It ends with the cluster. */
   readonly process: OwnProcess
+  readonly logPath: string
 }
 
 /** Resolves when it has reached the cluster. `settings` are those of its configuration file. */
 export async function startGateway(
   { directory, nameServer }: Pick<Cluster, 'directory' | 'nameServer'>,
   settings: Readonly<Record<string, string>> = {},
+  checkout?: string,
 ): Promise<RunningGateway> {
   const [port] = await freePorts(1)
   const path = join(directory, `sqs-${port}.conf`)
@@ -29,7 +31,16 @@ export async function startGateway(
   const logPath = join(directory, 'logs', `sqs-${port}.log`)
   const gateway = new OwnProcess({
     command: process.execPath,
-    args: [programPath('quick-start'), 'sqs', '-n', nameServer, '--port', `${port}`, '-c', path],
+    args: [
+      programPath('quick-start', checkout),
+      'sqs',
+      '-n',
+      nameServer,
+      '--port',
+      `${port}`,
+      '-c',
+      path,
+    ],
     env: { ...process.env, RINGLEDGER_READY_FD: '3' },
     logPath,
   })
@@ -39,7 +50,7 @@ export async function startGateway(
   })
   await within(serving, { what: 'the SQS gateway serves' })
   const scheme = settings['tls.server.mode'] === 'enforcing' ? 'https' : 'http'
-  return { endpoint: `${scheme}://127.0.0.1:${port}`, process: gateway }
+  return { endpoint: `${scheme}://127.0.0.1:${port}`, process: gateway, logPath }
 }
 
 /** The SDK with its default retries. It looks for no credentials, region or defaults. */

@@ -353,7 +353,7 @@ export const RELEASE_SUITES: readonly Suite[] = [
   },
   {
     name: 'sqs',
-    files: ['test/sqs/'],
+    files: ['test/sqs/', 'test/upgrade/sqs-queues.test.ts'],
     programs: [],
     paths: ['packages/sqs', 'docs/develop/sqs.md', 'test/sqs'],
   },

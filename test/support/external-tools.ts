@@ -32,6 +32,7 @@ export type ExternalTool =
   | 'etcd'
   | 'weed'
   | 'minio'
+  | 'tofu'
 
 /** Set by test/runner/run.ts: whatever a test needs must be there. */
 export const NEEDS_EVERYTHING: boolean = process.env.RINGLEDGER_TESTS_NEED === 'everything'
@@ -62,6 +63,7 @@ const HOW: Readonly<Record<ExternalTool, { args: string[]; install: string }>> =
   'kube-proxy': { args: ['--version'], install: "conda-forge's kubernetes-node" },
   etcd: { args: ['--version'], install: 'etcd' },
   weed: { args: ['version'], install: "conda-forge's seaweedfs" },
+  tofu: { args: ['version'], install: "conda-forge's opentofu and terraform-provider-aws" },
   minio: { args: ['--version'], install: "conda-forge's minio-server" },
 }
 
