@@ -1,20 +1,23 @@
 /**
  * Random work through two SQS gateways, with users and two broker groups, while leaders and
  * gateways fail. No message that was sent and not deleted is lost, and a FIFO queue keeps its order
- * and stores no duplicate. SEED chooses the work, the faults, and the use of group addresses.
+ * and stores no duplicate. Move tasks return the dead letters, also after their gateway was killed,
+ * and tags change meanwhile. SEED chooses the work, the faults, a delay, and group addresses.
  */
 import assert from 'node:assert/strict'
 import { EventEmitter, once } from 'node:events'
+import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { seededRandom } from '../../packages/base/src/index.ts'
 import { Admin, listedBrokers, nameServersFrom } from '../../packages/mqadmin/src/index.ts'
-import { Gateway } from '../../packages/sqs/src/index.ts'
 import { BROKER_NAME, CLUSTER_NAME, Cluster } from '../harness/cluster.ts'
 import { eventually } from '../harness/eventually.ts'
+import { startGateway } from '../harness/sqs-gateway.ts'
 import { addUser, commandsOf, INNER, sqsClient, WITH_USERS } from '../support/sqs-scene.ts'
 
 const SEED = Number(process.env.SEED ?? Math.floor(Math.random() * 2 ** 31))
 const GROUPS = [BROKER_NAME, 'Second']
+const DEAD = 'arn:aws:sqs:r:1:dead'
 const KEYS = ['k0', 'k1', 'k2', 'k3', 'k4', 'k5']
 /** Between two faults. */
 const STEP_MESSAGES = 60
@@ -28,7 +31,9 @@ const below = (count) => Math.floor(random() * count)
 
 class Run {
   readonly gateways = []
-  readonly lines = []
+  readonly logPaths = []
+  /** How the move tasks have ended. */
+  readonly endings = new Set()
   readonly errors = []
   readonly progress = new EventEmitter().setMaxListeners(0)
   /** By body. `isOffered`: a consumer has begun to delete it. */
@@ -38,19 +43,17 @@ class Run {
   isReceiving = true
 
   async startGateway(at) {
-    const gateway = await Gateway.start({
-      ...{ nameServers: this.nameServers, credentials: INNER, host: '127.0.0.1', port: 0 },
-      maxMemoryBytes: 64 * 1024 * 1024,
-      log: (_level, line, event) => this.lines.push(`${event?.code} ${line}`),
-    })
+    const settings = { innerClientAuthenticationCredentials: JSON.stringify(INNER) }
+    const gateway = await startGateway(this.cluster, settings)
+    this.logPaths.push(gateway.logPath)
     this.gateways[at] = { gateway, clients: new Map() }
   }
 
-  /** Repeats a call as an application would, through either gateway. */
-  async call(user, action, request) {
+  /** Repeats a call as an application would, through either gateway unless one is named. */
+  async call(user, action, request, at = undefined) {
     for (;;) {
-      const { gateway, clients } = this.gateways[below(2)]
-      if (!clients.has(user)) clients.set(user, sqsClient(gateway.url, user))
+      const { gateway, clients } = this.gateways[at ?? below(2)]
+      if (!clients.has(user)) clients.set(user, sqsClient(gateway.endpoint, user))
       try {
         const result = await clients.get(user)[action](request)
         const [failed] = result.Failed ?? []
@@ -148,7 +151,42 @@ class Run {
 
   async step() {
     const goal = this.deletedCount + STEP_MESSAGES
+    await this.moveBack(below(2))
+    await this.changeTag()
     await this.until(() => this.deletedCount >= goal)
+  }
+
+  /** Starts a task unless one is running. True if it has. */
+  async moveBack(at, more = {}) {
+    const [task] = (await this.call(INNER, 'listMessageMoveTasks', { SourceArn: DEAD }, at)).Results
+    if (task?.Status === 'RUNNING') return false
+    if (task !== undefined) this.endings.add(task.Status)
+    const request = { SourceArn: DEAD, DestinationArn: 'arn:aws:sqs:r:1:jobs', ...more }
+    const started = await this.call(INNER, 'startMessageMoveTask', request, at).catch((error) => {
+      if (error.name !== 'UnsupportedOperation') throw error
+    })
+    return started !== undefined
+  }
+
+  async changeTag() {
+    const [at, Tags] = [below(2), { step: String(this.deletedCount) }]
+    await this.call(INNER, 'tagQueue', { QueueUrl: 'ordered.fifo', Tags }, at)
+    const read = await this.call(this.worker, 'listQueueTags', { QueueUrl: 'ordered.fifo' }, at)
+    assert.deepEqual(read.Tags, { team: 'shop', ...Tags })
+  }
+
+  /** The task has ten seconds of work left. */
+  async killGatewayOfTask(at) {
+    const Entries = Array.from({ length: 10 }, (_, number) => {
+      this.messages.set(`dead ${number}`, { isOffered: false, isDeleted: false })
+      return { Id: `e${number}`, MessageBody: `dead ${number}` }
+    })
+    await this.call(this.producer, 'sendMessageBatch', { QueueUrl: 'dead', Entries })
+    const start = async () =>
+      (await this.moveBack(at, { MaxNumberOfMessagesPerSecond: 1 })) || undefined
+    await eventually(start, { what: 'a slow move task', limitMs: 120_000 })
+    await this.gateways[at].gateway.process.end('SIGKILL')
+    await this.startGateway(at)
   }
 }
 
@@ -163,9 +201,7 @@ async function injectFaults(run, cluster, admin, say) {
     await run.step()
     const name = GROUPS[below(2)]
     if (fault === 'gateway') {
-      const at = below(2)
-      await run.gateways[at].gateway.close()
-      await run.startGateway(at)
+      await run.killGatewayOfTask(below(2))
       continue
     }
     const { addresses } = await eventually(async () => (await wholeGroups(admin)).get(name), {
@@ -184,6 +220,7 @@ async function injectFaults(run, cluster, admin, say) {
 }
 
 async function checkEmpty(run, urls) {
+  await run.moveBack(below(2))
   const AttributeNames = ['', 'NotVisible', 'Delayed'].map(
     (one) => `ApproximateNumberOfMessages${one}`,
   )
@@ -210,12 +247,15 @@ test(`SQS queues lose nothing and keep their order through failovers (SEED=${SEE
     ...(SEED % 2 === 0 && { groupAddress: 'shared' }),
   })
   const run = new Run()
-  run.nameServers = nameServersFrom(cluster.nameServer, {})
-  const admin = new Admin(run.nameServers, { credentials: INNER, timeoutMs: 60_000 })
+  run.cluster = cluster
+  const admin = new Admin(nameServersFrom(cluster.nameServer, {}), {
+    credentials: INNER,
+    timeoutMs: 60_000,
+  })
   t.after(async () => {
     run.isSending = false
     run.isReceiving = false
-    await Promise.all([admin.close(), ...run.gateways.map(({ gateway }) => gateway.close())])
+    await admin.close()
     await cluster.stop()
   })
   const isWhole = async () => (await wholeGroups(admin)).size === 2 || undefined
@@ -226,23 +266,28 @@ test(`SQS queues lose nothing and keep their order through failovers (SEED=${SEE
   await Promise.all([0, 1].map((at) => run.startGateway(at)))
   const create = async (QueueName, more) => {
     const Attributes = { VisibilityTimeout: '2', ...more }
-    return (await run.call(INNER, 'createQueue', { QueueName, Attributes })).QueueUrl
+    return (await run.call(INNER, 'createQueue', { QueueName, Attributes, tags: { team: 'shop' } }))
+      .QueueUrl
   }
-  const dead = await create('dead')
+  const dead = await create('dead', { MessageRetentionPeriod: '1209600' })
   const RedrivePolicy = JSON.stringify({
-    deadLetterTargetArn: 'arn:aws:sqs:r:1:dead',
+    deadLetterTargetArn: DEAD,
     maxReceiveCount: 1,
   })
   const [jobs, ordered] = [
     await create('jobs', { RedrivePolicy }),
-    await create('ordered.fifo', { FifoQueue: 'true', DeduplicationScope: 'messageGroup' }),
+    await create('ordered.fifo', {
+      FifoQueue: 'true',
+      DeduplicationScope: 'messageGroup',
+      DelaySeconds: `${below(2)}`,
+    }),
   ]
 
   const producers = Promise.all([
     ...['p0', 'p1'].map((name) => run.produce(jobs, name, false)),
     ...KEYS.map((key) => run.produce(ordered, key, true)),
   ])
-  const consumers = Promise.all([dead, jobs, jobs, ordered, ordered].map((url) => run.consume(url)))
+  const consumers = Promise.all([jobs, jobs, ordered, ordered].map((url) => run.consume(url)))
   const finish = async () => {
     await injectFaults(run, cluster, admin, (line) => t.diagnostic(line))
     run.isSending = false
@@ -250,13 +295,13 @@ test(`SQS queues lose nothing and keep their order through failovers (SEED=${SEE
     await producers
     await eventually(() => checkEmpty(run, [jobs, ordered, dead]), {
       what: 'the deletion of every message',
+      limitMs: 120_000,
     })
     run.isReceiving = false
   }
   await Promise.all([finish(), producers, consumers])
   t.diagnostic(`${run.messages.size} messages; repeated: ${[...new Set(run.errors)].join('; ')}`)
-  assert.deepEqual(
-    run.lines.filter((line) => line.startsWith('request.failed')),
-    [],
-  )
+  assert.ok(run.endings.has('FAILED'), 'the task of the killed gateway is reported')
+  for (const path of run.logPaths)
+    assert.doesNotMatch(readFileSync(path, 'utf8'), / failed: \w*Error/)
 })

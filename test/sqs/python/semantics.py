@@ -86,7 +86,7 @@ class Semantics(unittest.TestCase):
             queue.delete(message)
             queue.reaches(0, 0, 0)
 
-    def test_an_old_handle_cannot_hide_a_message(self):
+    def test_an_old_handle_changes_the_visibility_until_the_delete(self):
         queue = Queue("old")
         queue.send("job")
         first = queue.next(VisibilityTimeout=0)
@@ -94,6 +94,9 @@ class Semantics(unittest.TestCase):
         self.assertEqual(second["Attributes"]["ApproximateReceiveCount"], "2")
         time_name = "ApproximateFirstReceiveTimestamp"
         self.assertEqual(second["Attributes"][time_name], first["Attributes"][time_name])
+        queue.hide(first, 0)
+        queue.reaches(1, 0, 0)
+        queue.delete(second)
         with self.assertRaisesRegex(sqs.exceptions.ClientError, r"\(InvalidParameterValue\)"):
             queue.hide(first, 0)
 
