@@ -108,12 +108,15 @@ function send(topic: string, properties: Templates = {}, more: Templates = {}): 
     ...{ producerGroup: 'P', topic, defaultTopic: 'TBW102', defaultTopicQueueNums: 1, queueId: 0 },
     ...{ sysFlag: 0, bornTimestamp: '$now', flag: 0, properties: propertiesWith(properties) },
     ...{ reconsumeTimes: 0, unitMode: false, maxReconsumeTimes: optional(2), batch: false },
-    ...{ bname: optional('broker-a'), ...more },
+    ...{ bname: optional('broker-a'), deduplicateEach: optional(true), ...more },
   }
 }
 
 function short(fields: Templates, body: Template = BODY): Row {
-  const entries = Object.values(fields).map((value, at) => [SHORT_NAMES[at], value])
+  const entries = Object.entries(fields).map(([name, value], at) => [
+    SHORT_NAMES[at] ?? name,
+    value,
+  ])
   return ['', Object.fromEntries(entries), body]
 }
 
@@ -188,7 +191,7 @@ const CONSUMERS: Rows = {
   GET_EARLIEST_MSG_STORETIME: ['topic queueId'],
   HEART_BEAT: [
     '',
-    {},
+    { deduplicateEach: optional(true) },
     json({
       ...{ clientID: 'odd', ...allOptional({ heartbeatFingerprint: 1, withoutSub: true }) },
       producerDataSet: [{ groupName: 'P' }],
@@ -239,6 +242,7 @@ const CONSUMERS: Rows = {
     },
   ],
   RECALL_MESSAGE: ['producerGroup topic recallHandle'],
+  'RECALL_MESSAGE.byId': ['producerGroup topic', { uniqKey: 'k' }],
 }
 
 const TOPIC = 'topic readQueueNums writeQueueNums perm topicFilterType topicSysFlag order?'

@@ -227,6 +227,8 @@ test('a route has each queue with the address of its broker, or that by which th
   }
   assert.deepEqual(addressIn(known), ['127.0.0.1', 20_911])
   assert.deepEqual(addressIn(ask('10.1.1.1', 31_000)), ['10.1.1.1', 31_000])
+  assert.equal(addressIn(ask('h'.repeat(4_096), 1))[0].length, 4_096)
+  assert.equal(at(ask('h'.repeat(4_097), 1), 1, 1), 40_000, 'each queue would repeat it')
 })
 
 for (const [when, siteName, own] of [

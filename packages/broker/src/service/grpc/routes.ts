@@ -26,6 +26,7 @@ import { interleavedQueues } from './queue-rotation.ts'
 const ANY_QUEUE = -1
 /** Each queue of the route may repeat them. */
 const MAX_ADDRESSES = 64
+const MAX_HOSTS_LENGTH = 4_096
 const Permission = { NONE: 1, READ: 2, WRITE: 3, READ_WRITE: 4 } as const
 
 interface Broker extends BrokerGroup {
@@ -108,6 +109,10 @@ function withBrokers(
   proceed: (brokers: readonly Broker[]) => void,
 ): void {
   const asked = endpoints.addresses.slice(0, MAX_ADDRESSES).map(canonicalAddress)
+  if (asked.reduce((length, { host }) => length + host.length, 0) > MAX_HOSTS_LENGTH) {
+    const problem = `the hosts of the client's endpoints have more than ${MAX_HOSTS_LENGTH} characters`
+    throw new GrpcError(GrpcCode.BAD_REQUEST, problem)
+  }
   const isKept = call.context.settings.grpcKeepClientEndpoints && asked.length > 0
   const isJoined = needsWorkaround(call.request.ext, 'joinAddresses')
   const onGroups = (groups: readonly BrokerGroup[]): void => {
