@@ -20,11 +20,25 @@ const SYSTEMS = [
 ] as const
 /** `goal`: the least ratio to the throughput of the better peer. */
 const LOADS: readonly (Load & { label: string; goal?: number })[] = [
-  { name: 'plain256', label: '256 in flight', inFlight: 256, goal: 7.7 },
+  { name: 'plain256', label: '256 in flight', inFlight: 256, goal: 7.7, kind: 'plain' },
   { name: 'plain16', label: '16 in flight', inFlight: 16, goal: 2 },
   { name: 'plain1', label: '1 in flight', inFlight: 1 },
-  { name: 'delayed', label: '256, delayed by 1 s', inFlight: 256, delayMs: 1_000, goal: 2 },
-  { name: 'failing', label: '256, one in ten fails once', inFlight: 256, failsEvery: 10, goal: 2 },
+  {
+    name: 'delayed',
+    label: '256, delayed by 1 s',
+    inFlight: 256,
+    delayMs: 1_000,
+    goal: 2,
+    kind: 'delayed by 1 s',
+  },
+  {
+    name: 'failing',
+    label: '256, one in ten fails once',
+    inFlight: 256,
+    failsEvery: 10,
+    goal: 2,
+    kind: 'one in ten fails once',
+  },
 ]
 
 /** In the order of `SYSTEMS`, and then of `LOADS`. */
@@ -85,7 +99,7 @@ function valuesOf(results: Results): Record<string, string> {
   )
   const latency = table(
     ['p50 / p99 in ms', ...labels],
-    LOADS.map(({ label }, load) => [label, ...cells(load, 'p50Ms', 'p99Ms')]),
+    LOADS.flatMap(({ kind }, load) => (kind ? [[kind, ...cells(load, 'p50Ms', 'p99Ms')]] : [])),
   )
   const { bullmq, 'pg-boss': pgBoss } = list.dependencies
   return { ...serverVersions(), bullmq, pgBoss, throughput, latency }

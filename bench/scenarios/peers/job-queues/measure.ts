@@ -17,6 +17,8 @@ export interface Load {
   readonly delayMs?: number
   /** One job in so many fails at its first attempt. */
   readonly failsEvery?: number
+  /** Set if its latency is measured, which does not depend on `inFlight`. */
+  readonly kind?: string
 }
 
 export interface Run extends Target {
@@ -120,9 +122,9 @@ for (const [at, load] of run.loads.entries()) {
   const handle = (job: Payload, isRetry: boolean): void => measurement.handle(job, isRetry)
   const queue = await QUEUES[run.system](run, { ...load, handle })
   // The first load also pays for the compiler.
-  const warmMs = 1_000 * run.seconds * (at === 0 ? 1 : 1 / 3)
+  const warmMs = 1_000 * run.seconds * (at === 0 ? 2 : 1 / 4)
   const jobsPerSecond = await measurement.jobsPerSecond(queue, warmMs, run.seconds)
-  const latency = await measurement.latency(queue, run.seconds / 2)
+  const latency = load.kind && (await measurement.latency(queue, run.seconds / 2))
   await queue.close()
   process.stdout.write(`${JSON.stringify({ jobsPerSecond, ...latency })}\n`)
 }
