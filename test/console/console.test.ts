@@ -94,6 +94,7 @@ describe('the console in a browser', { skip: missingTools('chromium') }, () => {
       .getByLabel('Message')
       .fill(`{"text":${JSON.stringify(MARKUP)},"id":[9007199254740993,{}]}`)
     await page.getByRole('button', { name: 'Send', exact: true }).click()
+    await page.getByRole('button', { name: 'Close' }).click()
     await messageCount('1').waitFor()
     await page.getByRole('link', { name: 'Messages' }).last().click()
     await page.getByRole('button', { name: 'Show' }).click()
@@ -219,8 +220,9 @@ describe('the console in a browser', { skip: missingTools('chromium') }, () => {
     await page.goto(`${running.url}/#/messages?topic=${encodeURIComponent(`%DLQ%${GROUP}`)}`)
     await page.getByRole('button', { name: 'Show' }).click()
     await page.getByRole('button', { name: 'Resend' }).click()
+    await page.getByLabel('Consumer type').selectOption('PULL')
     await page.getByRole('dialog').getByRole('button', { name: 'Resend' }).click()
-    await page.getByRole('dialog').waitFor({ state: 'detached' })
+    await page.getByRole('dialog').getByRole('button', { name: 'Close' }).click()
     const again = await admin('consumeMessage', '-t', `%RETRY%${GROUP}`, '--json')
     const [back] = JSON.parse(again.stdout) as {
       body: string

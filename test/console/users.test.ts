@@ -115,6 +115,26 @@ describe('the console with users', { skip: missingTools('chromium') }, () => {
     await page.getByText('There is no ACL entry.').waitFor()
   })
 
+  test('a change does not revive an entry that was deleted meanwhile', async (context) => {
+    const client = clientOf(context, ADMIN)
+    const ext = { subject: 'User:node' }
+    const entries = [{ resource: 'Topic:gone', actions: ['Sub'], decision: 'Allow' }]
+    const grant = {
+      code: RequestCode.AUTH_CREATE_ACL,
+      ext,
+      body: jsonBody({ policies: [{ entries }] }),
+    }
+    await client.invokeBroker(second, grant)
+    await page.reload()
+    await press(rowOf('Topic:gone'), 'Change')
+    await client.invokeBroker(second, { code: RequestCode.AUTH_DELETE_ACL, ext })
+    await press(page.getByRole('dialog'), 'Change')
+    await page.getByRole('dialog').getByText('no longer exists').waitFor()
+    await confirm('Cancel')
+    const change = { ...grant, ext: { ...ext, mustExist: true } }
+    await assert.rejects(client.invokeBroker(second, change), /does not exist/)
+  })
+
   test('ACLs are called unenforced only if no setting enforces them', async () => {
     const warning = page.getByText('does not enforce ACLs')
     for (const aclEnable of ['false', 'true']) {

@@ -5,9 +5,9 @@ export type Options = Readonly<Record<string, string | number | boolean | undefi
 
 /**
  * `unsigned`: the cluster requires authentication and the visitor has not signed in. `forbidden`:
- * the user lacks the permission.
+ * the user lacks the permission. `missing`, `exists` and `invalid`: the request is at fault.
  */
-export type RejectionKind = 'unsigned' | 'forbidden' | 'failed'
+export type RejectionKind = 'unsigned' | 'forbidden' | 'missing' | 'exists' | 'invalid' | 'failed'
 
 /** A failed request. The message is shown to the user. */
 export class Rejection extends Error {
@@ -19,7 +19,15 @@ export class Rejection extends Error {
   }
 }
 
-const KINDS: Readonly<Record<number, RejectionKind>> = { 401: 'unsigned', 403: 'forbidden' }
+const KINDS: Readonly<Record<number, RejectionKind>> = {
+  400: 'invalid',
+  401: 'unsigned',
+  403: 'forbidden',
+  404: 'missing',
+  409: 'exists',
+  413: 'invalid',
+  422: 'invalid',
+}
 
 export interface About {
   readonly nameServers: readonly string[]

@@ -14,8 +14,8 @@ const LABELS = {
 /** Only the parts that are given. */
 export type Filter = Readonly<Record<string, string>>
 
-export function filterIn(values: URLSearchParams | FormData): Filter {
-  const parts = Object.keys(LABELS).map((name) => [name, String(values.get(name) ?? '').trim()])
+export function filterIn(values: URLSearchParams): Filter {
+  const parts = Object.keys(LABELS).map((name) => [name, (values.get(name) ?? '').trim()])
   return Object.fromEntries(parts.filter(([, text]) => text !== ''))
 }
 

@@ -2,6 +2,7 @@
 
 import { type ComponentChild, render } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
+import { QUERY_CHANGED } from './address.ts'
 import { type About, about, isSignInOffered, signOut } from './cluster-client.ts'
 import { html } from './html.ts'
 import { LANGUAGE, switchLanguage, t } from './language.ts'
@@ -44,7 +45,8 @@ function Page(): ComponentChild {
       setMustSignIn(false)
       void about().then(setFacts)
     }
-    addEventListener('hashchange', () => setHash(location.hash))
+    for (const name of ['hashchange', QUERY_CHANGED])
+      addEventListener(name, () => setHash(location.hash))
     addEventListener('signed', onSigned)
     addEventListener('unsigned', () => setMustSignIn(true))
     onSigned()

@@ -29,12 +29,14 @@ function heading(column: Column): string {
 
 function body(columns: readonly Column[], rows: readonly (readonly unknown[])[]): ComponentChild {
   const styles = columns.map((column) => STYLES[column[0] ?? ''])
+  // For narrow screens, on which a row has several lines.
+  const labels = columns.map(heading)
   // Among many zeros, the other values stand out.
   const styleOf = (cell: unknown, at: number): string | undefined =>
     cell === '0' ? [styles[at], 'quiet'].join(' ') : styles[at]
   return html`<tbody>${rows.map(
     (row) =>
-      html`<tr>${columns.map((_, at) => html`<td class=${styleOf(row[at], at)}>${row[at]}</td>`)}</tr>`,
+      html`<tr>${columns.map((_, at) => html`<td class=${styleOf(row[at], at)} data-label=${labels[at]}>${row[at]}</td>`)}</tr>`,
   )}</tbody>`
 }
 
@@ -65,9 +67,9 @@ export function failure(error: Rejection | undefined): ComponentChild {
   if (error.kind === 'forbidden') {
     return html`<p class="quiet">${t('Permission denied: {reason}', { reason: error.message })}</p>`
   }
-  const isElsewhere = !/^(#\/cluster.*)?$/.test(location.hash)
+  const mayHelp = error.kind === 'failed' && !/^(#\/cluster.*)?$/.test(location.hash)
   return html`<div role="alert">${error.message}
-    ${isElsewhere && html`<br /><a href="#/cluster">${t("Check the cluster's health")}</a>`}</div>`
+    ${mayHelp && html`<br /><a href="#/cluster">${t("Check the cluster's health")}</a>`}</div>`
 }
 
 export function downNote(brokers: readonly string[]): ComponentChild {

@@ -2,8 +2,10 @@
  * A list of topics or consumer groups with sortable metrics, a search field and pages. It holds all
  * rows, so that none of these needs a request, and draws only one page.
  */
+
 import type { ComponentChild } from 'preact'
-import { useMemo, useState } from 'preact/hooks'
+import { useMemo } from 'preact/hooks'
+import { changeQuery, currentQuery, querySearch } from './address.ts'
 import { html } from './html.ts'
 import { type Text, t } from './language.ts'
 import { downNote, keyMetrics } from './parts.ts'
@@ -38,7 +40,6 @@ export interface ListProps {
 }
 
 interface ListState {
-  readonly search: string
   readonly sort: string
   readonly isAscending: boolean
   readonly page: number
@@ -48,49 +49,34 @@ const PAGE_ROWS = 50
 
 export function SummaryList(props: ListProps): ComponentChild {
   const { rows, metrics, prompt, view, useDetails = (same) => same } = props
-  const [state, change] = useListState()
-  const { search, sort, isAscending } = state
+  const state = listState()
+  const { sort, isAscending } = state
+  const search = querySearch('search', { page: '' })
   const ordered = useMemo(() => inOrder(rows, sort, isAscending), [rows, sort, isAscending])
-  const wanted = search.trim().toLowerCase()
+  const wanted = search.value.trim().toLowerCase()
   const found = ordered.filter(({ name }) => name.toLowerCase().includes(wanted))
   const pages = Math.max(1, Math.ceil(found.length / PAGE_ROWS))
   const page = Math.min(state.page, pages)
   const shown = useDetails(found.slice((page - 1) * PAGE_ROWS, page * PAGE_ROWS))
-  const onInput = (event: InputEvent): void =>
-    change({ search: (event.target as HTMLInputElement).value, page: 1 })
   const counts = { count: whole(found.length), total: whole(rows.length) }
   const headings = [{ key: 'name', heading: 'Name' } as const, ...metrics]
   return html`
     <div class="row">
-      <input type="search" placeholder=${prompt} aria-label=${prompt}
-        value=${search} onInput=${onInput} />
+      <input type="search" placeholder=${prompt} aria-label=${prompt} ...${search} />
       <span class="quiet">${t('{count} of {total}', counts)}</span>
-      ${pages > 1 && pager(page, pages, (next) => change({ page: next }))}
+      ${pages > 1 && pager(page, pages, (next) => changeQuery({ page: String(next) }))}
     </div>
     ${found.length === 0 && html`<p class="quiet">${t('Nothing found.')}</p>`}
     <div class="wide" hidden=${found.length === 0}><table class="list">
-      <thead><tr>${headings.map((metric) => sortButton(metric, state, change))}</tr></thead>
+      <thead><tr>${headings.map((metric) => sortButton(metric, state))}</tr></thead>
       <tbody>${shown.map((row) => line(row, metrics, view))}</tbody>
     </table></div>`
 }
 
-/** The URL holds the state, so that it can be shared and survives a visit to a row's page. */
-function useListState(): [ListState, (change: Partial<ListState>) => void] {
-  const [state, setState] = useState<ListState>(() => {
-    const query = new URLSearchParams(location.hash.split('?')[1])
-    const sort = query.get('sort') ?? 'name'
-    const page = Math.max(1, Math.floor(Number(query.get('page'))) || 1)
-    return { search: query.get('search') ?? '', sort, isAscending: !query.has('down'), page }
-  })
-  const change = (changed: Partial<ListState>): void => {
-    const next = { ...state, ...changed }
-    const query = new URLSearchParams({ search: next.search, sort: next.sort })
-    query.set('page', String(next.page))
-    if (!next.isAscending) query.set('down', '1')
-    history.replaceState(null, '', `${location.hash.split('?')[0]}?${query}`)
-    setState(next)
-  }
-  return [state, change]
+function listState(): ListState {
+  const query = currentQuery()
+  const page = Math.max(1, Math.floor(Number(query.get('page'))) || 1)
+  return { sort: query.get('sort') ?? 'name', isAscending: !query.has('down'), page }
 }
 
 /** Rows without the metric come last. */
@@ -101,24 +87,20 @@ function inOrder(rows: readonly Row[], key: string, isAscending: boolean): reado
   return rows.toSorted((left, right) => rank(left) - rank(right))
 }
 
-function sortButton(
-  { key, heading }: Metric,
-  { sort, isAscending }: ListState,
-  change: (change: Partial<ListState>) => void,
-): ComponentChild {
+function sortButton({ key, heading }: Metric, { sort, isAscending }: ListState): ComponentChild {
   const order = key !== sort ? undefined : isAscending ? 'ascending' : 'descending'
   // A column of numbers starts in descending order.
-  const onClick = (): void =>
-    change({ sort: key, isAscending: key === sort ? !isAscending : key === 'name', page: 1 })
+  const isDown = key === sort ? isAscending : key !== 'name'
+  const onClick = (): void => changeQuery({ sort: key, down: isDown ? '1' : '', page: '' })
   return html`<th class=${key === 'name' ? '' : 'number'} aria-sort=${order}>
     <button onClick=${onClick}>${t(heading)}</button></th>`
 }
 
 function line(row: Row, metrics: readonly Metric[], view: string): ComponentChild {
-  const cells = metrics.map(({ key, draw = whole }) => {
+  const cells = metrics.map(({ key, heading, draw = whole }) => {
     const value = row[key]
     const text = typeof value === 'number' ? draw(value, row) : '–'
-    return html`<td class=${value ? 'number' : 'number quiet'}>${text}</td>`
+    return html`<td class=${value ? 'number' : 'number quiet'} data-label=${t(heading)}>${text}</td>`
   })
   const target = `#/${view}/${encodeURIComponent(row.name)}`
   return html`<tr key=${row.name}><td class="text"><a href=${target}>${row.name}</a></td>${cells}</tr>`

@@ -43,7 +43,13 @@ export function useLoaded<Response>(
         const value = await load(requests.signal)
         if (isShown) setState({ value, of: key })
       } catch (error) {
-        if (isShown) setState((before) => ({ ...kept(before, key), error: error as Rejection }))
+        // What no longer exists is not shown, whereas an outage leaves the last response.
+        const isGone = (error as Rejection).kind === 'missing'
+        if (isShown)
+          setState((before) => ({
+            ...(isGone ? { of: key } : kept(before, key)),
+            error: error as Rejection,
+          }))
       }
       if (isShown && everyMs !== undefined) timer = setTimeout(ask, everyMs)
     }

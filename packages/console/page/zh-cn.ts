@@ -47,6 +47,8 @@ export const CHINESE = {
   'An offset reset may have skipped it.': '重置位点时可能跳过了该消息。',
   'and its whole queue': '及其所在的整个队列',
   any: '任意',
+  'are dropped': '将被丢弃',
+  'are still delivered': '仍会被投递',
   'at least {duration}': '至少 {duration}',
   'At limit': '已达上限',
   Attempt: '投递次数',
@@ -67,6 +69,10 @@ export const CHINESE = {
   'Each broadcasting consumer has its own offsets.': '每个广播消费者都有自己的消费位点。',
   'Either a canary lane or its baseline may have consumed it.':
     '该消息可能由灰度泳道消费，也可能由其基线消费。',
+  'It is delivered again only if it is resent.': '只有重新投递后才会再次被消费。',
+  'It is not delivered, and cannot be resent.': '它不会被投递，也无法重新投递。',
+  'Its dead letters stay, but cannot be resent, except to remoting push consumers. Their retries are still delivered.':
+    '其死信会保留，但无法重新投递，Remoting Push 消费者除外；这些消费者的重试消息仍会被投递。',
   'Its disk is full in about {time}, and then sends to all topics are rejected.':
     '它的磁盘将在约 {time}后写满，届时所有主题的发送都会被拒绝。',
   'Its disk is full.': '它的磁盘已满。',
@@ -77,6 +83,8 @@ export const CHINESE = {
   'Show the consumer group': '查看消费者组',
   'Slowest consumer': '最慢的消费者',
   'Start their producers, which end them.': '请启动它们的生产者，由生产者结束这些事务。',
+  'Still delivered, because they are in flight or in retry: {count}. Skip backlog can drop them. Remoting consumers have the retries of all their topics in {topic}.':
+    '因处于处理中或重试中而仍会被投递的消息：{count} 条。可用“跳过堆积”丢弃它们。Remoting 消费者所有主题的重试消息都在 {topic} 中。',
   'Stuck messages': '卡住的消息',
   'The lag may be lower: a lane and its baseline also count the messages of each other.':
     '实际堆积量可能更低：泳道与其基线也会计入对方的消息。',
@@ -113,6 +121,11 @@ export const CHINESE = {
   'Consumer offset': '消费位点',
   'Consumer rejected': '消费者被拒绝',
   'Live tail': '实时消息',
+  'Neither readable nor writable on {names}.': '在 {names} 上既不可读也不可写。',
+  'No consumer group is known to lose an unconsumed message now.':
+    '目前未发现有消费者组会丢失未消费的消息。',
+  'No consumer group receives the messages that its queues hold now. Retries, messages in flight and pending messages are still delivered. This cannot be undone.':
+    '所有消费者组都不会再收到其队列中现有的消息。重试消息、处理中的消息和待投递的消息仍会被投递。此操作无法撤销。',
   'Not scanned, to keep up with the topic: {count}. They may include matches.':
     '为跟上主题的写入而未扫描：{count}。其中可能有匹配的消息。',
   'Not shown, to keep up with the topic: {count}': '为跟上主题的写入而未显示：{count}',
@@ -120,15 +133,18 @@ export const CHINESE = {
   Pause: '暂停',
   'popped, and the delivery failed': '已 POP，投递失败',
   'Producer rejected': '生产者被拒绝',
+  'Read only on {names}: sends are rejected there.': '在 {names} 上为只读：发送会被拒绝。',
   'Relay cut off': '中继连接中断',
   'Repeated elections': '频繁选举',
   'Consumer type': '消费者类型',
   Consumers: '消费者',
   'Consumption enabled': '允许消费',
+  'Consumption is disabled on {names}.': '在 {names} 上已禁用消费。',
   'Consumption paused': '消费已暂停',
   'Consumption resumes at the first message stored at that time, replaying or skipping messages.':
     '从该时间点存储的第一条消息开始消费，消息会被重放或跳过。',
   'Copies of older messages: {count}.': '较早消息的副本数：{count}。',
+  'Counting the messages …': '正在统计消息…',
   Create: '创建',
   'Data corruption': '数据损坏',
   'Dead letters': '死信消息',
@@ -225,10 +241,12 @@ export const CHINESE = {
   'Its ACL is also deleted, and its keys stop working.': '其 ACL 也会被删除，密钥随之失效。',
   'Its broker group was superseded. It keeps its data, and serves no client.':
     '其 Broker 组已被取代。它保留数据，但不再服务客户端。',
+  'Its last attempt failed: {reason}': '最后一次尝试失败：{reason}',
   'Its messages become unreadable, and its history is discarded.':
     '其消息将无法读取，历史消息也会被丢弃。',
   'Its messages become unreadable.': '其消息将无法再读取。',
   'Its offsets and dead letters are also deleted.': '其消费位点和死信消息也会被删除。',
+  'Its retries and messages in flight': '其重试消息和处理中的消息',
   'Its topic was purged. A consumer may or may not have received it before.':
     '所在主题已被清空，无法确定消费者此前是否已收到。',
   joining: '加入中',
@@ -256,6 +274,7 @@ export const CHINESE = {
   'Max offset': '最大位点',
   Message: '消息',
   'Message accounting': '消息对账',
+  'Message stored': '消息已存储',
   Messages: '消息',
   'Messages scanned: {count}': '已扫描消息数：{count}',
   'Messages scanned: {count}, back to {time}. Older messages were not scanned.':
@@ -284,8 +303,6 @@ export const CHINESE = {
   'No consumer': '没有消费者',
   'No consumer group has read this topic.': '尚无消费者组消费过该主题。',
   'No consumer group reads this topic.': '没有消费者组订阅该主题。',
-  'No consumer group receives the messages that its queues hold now. This cannot be undone.':
-    '所有消费者组都不会再收到其队列中现有的消息。此操作无法撤销。',
   'No consumer is online.': '没有在线的消费者。',
   'No leader': '没有 Leader',
   'No standby site': '没有备用站点',
@@ -322,6 +339,7 @@ export const CHINESE = {
   'Open transactions': '未决事务',
   'ordered (FIFO)': '顺序投递（FIFO）',
   'ordered by key': '按 Key 顺序投递',
+  'Other consumer groups that lose messages: {count}.': '其他会丢失消息的消费者组：{count} 个。',
   'Out/s': '消费 TPS',
   'Outbound messages/s': '消费 TPS',
   'Outdated address': '地址已过时',
@@ -482,6 +500,9 @@ export const CHINESE = {
   'This broker version reports only consumer offsets.': '该版本的 Broker 只提供消费位点。',
   'This cluster requires authentication.': '该集群需要认证。',
   'This consumer group has no offsets yet.': '该消费者组还没有消费位点。',
+  'This dead letter was already resent or discarded, so it was not resent now.':
+    '该死信已被重新投递或丢弃，因此本次未再投递。',
+  'This name already exists. Nothing was changed.': '该名称已存在，未做任何更改。',
   'This topic has no queues.': '该主题没有队列。',
   Throttling: '限流',
   Time: '时间',
@@ -503,6 +524,9 @@ export const CHINESE = {
   Unacknowledged: '未确认',
   Unblock: '解除阻塞',
   'Unblock {name}?': '解除 {name} 的阻塞？',
+  'Unconsumed messages that {group} loses: up to {count}.':
+    '{group} 将丢失的未消费消息：最多 {count} 条。',
+  'Unconsumed messages that {group} loses: {count}.': '{group} 将丢失的未消费消息：{count} 条。',
   unknown: '未知',
   unlimited: '不限',
   unreachable: '无法访问',
@@ -536,10 +560,17 @@ export const CHINESE = {
     '{group} 是顺序消费者组，但这些消息会晚于同一 Key 的后续消息到达。',
   '{group} never receives them. This cannot be undone.':
     '{group} 将不再收到这些消息。此操作无法撤销。',
+  '{group} receives it again, and it is no longer a dead letter.':
+    '{group} 将再次收到该消息，它不再是死信。',
+  '{group} receives it again. This broker keeps the dead letter, so each resend delivers it.':
+    '{group} 将再次收到该消息。此 Broker 会保留该死信，因此每次重新投递都会再投递一次。',
   '{names} does not report metrics for whole lists.': '{names} 不提供整个列表的统计数据。',
   '{size} free': '剩余 {size}',
   '{time} at {host}': '{time}，位于 {host}',
   '{time} from {host}': '{time}，来自 {host}',
   '{time} ms': '{time} ms',
   '{topic} (no subscriber)': '{topic}（无订阅者）',
+  'Nothing was done, because {name} no longer exists.': '{name} 已不存在，因此未执行任何操作。',
+  'Write only on {names}: consumers receive nothing from there.':
+    '在 {names} 上为只写：消费者不会从中收到消息。',
 } as const

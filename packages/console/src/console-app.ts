@@ -11,16 +11,19 @@ import { LedgerError, shellWord } from '@ringledger/base'
 import {
   type Admin,
   AdminError,
+  AlreadyExistsError,
   clusterBrokers,
+  isTemporary,
   messageFilter,
   type NameServers,
+  NotFoundError,
   RejectedError,
   statusAt,
   tailStep,
   UsageError,
 } from '@ringledger/mqadmin'
 import type { TlsClientSettings } from '@ringledger/network'
-import { type Credentials, stringifyJson } from '@ringledger/protocol'
+import { type Credentials, EXISTED_FIELD, ResponseCode, stringifyJson } from '@ringledger/protocol'
 import { type Context, Hono, type MiddlewareHandler } from 'hono'
 import { bodyLimit } from 'hono/body-limit'
 import { deleteCookie, getCookie, setCookie } from 'hono/cookie'
@@ -72,7 +75,7 @@ export function consoleApp(settings: ConsoleSettings, guard: Guard): Hono {
   app.use(onlyOwnNames(settings.names ?? []))
   // The page polls, so unchanged responses are not sent again.
   app.use(etag())
-  app.post('/api/*', onlyOwnPage, bodyLimit({ maxSize: MAX_REQUEST_BYTES }))
+  app.post('/api/*', onlyOwnPage, bodyLimit({ maxSize: MAX_REQUEST_BYTES, onError: tooLarge }))
   app.get('/', (context) => send(context, pageFile('index.html')))
   app.get('/page/:name{.+}', (context) => send(context, pageFile(context.req.param('name'))))
   app.get('/library/:name', (context) => send(context, libraryFile(context.req.param('name'))))
@@ -227,6 +230,11 @@ const onlyOwnPage: MiddlewareHandler = async (context, next) => {
   return next()
 }
 
+function tooLarge(context: Context): Response {
+  const error = `the request is larger than ${MAX_REQUEST_BYTES / 2 ** 20} MiB: send a smaller message`
+  return context.json({ error }, 413)
+}
+
 function send(context: Context, file: PageFile | undefined): Response {
   if (file === undefined) return context.notFound() as Response
   return context.body(file.text, 200, { 'content-type': file.type, 'cache-control': 'no-cache' })
@@ -245,7 +253,24 @@ function errorResponse(error: Error, context: Context, guard: Guard): Response {
   const hint = given?.replace(/^.*mqadmin .*\n?/gm, '').trim() || undefined
   const body = { error: error.message, hint }
   if (error instanceof UsageError || error instanceof SyntaxError) return context.json(body, 400)
-  if (error instanceof AdminError || error instanceof LedgerError) return context.json(body, 502)
+  if (error instanceof AdminError) return context.json(body, statusOf(error))
+  if (error instanceof LedgerError) return context.json(body, 502)
   guard.contain(error, 'an HTTP request', { protocol: 'http' })
   return context.json({ error: "internal error; see the console's log" }, 500)
+}
+
+/** Only 502 says that the cluster may be unhealthy. */
+function statusOf(error: AdminError): 404 | 409 | 422 | 502 {
+  if (error instanceof NotFoundError) return 404
+  if (error instanceof AlreadyExistsError) return 409
+  if (!(error instanceof RejectedError) || isTemporary(error)) return 502
+  if (error.ext[EXISTED_FIELD] !== undefined) return 409
+  return REJECTIONS[error.code] ?? 502
+}
+
+const REJECTIONS: Readonly<Record<number, 404 | 422>> = {
+  [ResponseCode.TOPIC_NOT_EXIST]: 404,
+  [ResponseCode.SUBSCRIPTION_GROUP_NOT_EXIST]: 404,
+  [ResponseCode.INVALID_PARAMETER]: 422,
+  [ResponseCode.MESSAGE_ILLEGAL]: 422,
 }

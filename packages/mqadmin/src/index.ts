@@ -9,7 +9,14 @@ export {
 } from './client/admin.ts'
 export type { AdminCommand, OptionSpec } from './client/command.ts'
 export { credentialsFrom, tlsFrom } from './client/credentials.ts'
-export { AdminError, RejectedError, UsageError } from './client/errors.ts'
+export {
+  AdminError,
+  AlreadyExistsError,
+  isTemporary,
+  NotFoundError,
+  RejectedError,
+  UsageError,
+} from './client/errors.ts'
 export { updateSubGroup } from './commands/consumers/consumer-group-change.ts'
 export { deleteRoutes, updateTopic } from './commands/topics/topic-change.ts'
 export { knownBrokers, promptlyKnownBrokers } from './queries/known-brokers.ts'

@@ -8,7 +8,7 @@ export { EntryPlan, PlanKind } from './store/entries/entry-plan.ts'
 export { LogWalk } from './store/entries/log-walk.ts'
 export { MessageScan } from './store/entries/message-scan.ts'
 export { TIMER_STEP_MS, timerDueMs } from './store/entries/timer-due.ts'
-export { KeyIndex } from './store/index/key-index.ts'
+export { KeyIndex, type KeyPage } from './store/index/key-index.ts'
 export type { SeenKeys } from './store/index/seen-keys.ts'
 export {
   CorruptLogError,

@@ -2,9 +2,18 @@
 
 import type { PrefetchState, RetryBackoff } from '@ringledger/protocol'
 import type { ComponentChild } from 'preact'
-import { changedValues, confirmChange, type Field } from '../dialogs.ts'
+import {
+  changedValues,
+  confirmChange,
+  type Field,
+  IF_TAKEN,
+  ifDeleted,
+  type Notice,
+  warningsIn,
+} from '../dialogs.ts'
 import { html } from '../html.ts'
 import { t } from '../language.ts'
+import { losses } from '../losses.ts'
 import { type Column, failure, keyMetrics, renderResponse, table } from '../parts.ts'
 import { gaps, type Metric, type Row, type Summary, SummaryList, totals } from '../summary-list.ts'
 import { duration, tenths, time, whole } from '../texts.ts'
@@ -100,7 +109,7 @@ export function ConsumerGroupsView({ isReadOnly }: { isReadOnly: boolean }): Com
   return html`
     <div class="row">
       <h1>${t('Consumer groups')}</h1>
-      ${!isReadOnly && html`<button class="main" onClick=${() => create(clusters, response.again)}>${t('New consumer group')}</button>`}
+      ${!isReadOnly && html`<button class="main" disabled=${clusters.length === 0} onClick=${() => create(clusters, response.again)}>${t('New consumer group')}</button>`}
     </div>
     ${renderResponse(
       response,
@@ -171,8 +180,8 @@ function create(clusters: readonly string[], done: () => void): void {
   ]
   confirmChange(
     'updateSubGroup',
-    { title: t('New consumer group'), fields, action: t('Create'), done },
-    settings,
+    { title: t('New consumer group'), fields, action: t('Create'), done, ...IF_TAKEN },
+    (values) => ({ ...settings(values), mustBeNew: true }),
   )
 }
 
@@ -239,16 +248,18 @@ export function ConsumerGroupView({
   )
   const settings = useResponse<Settings[]>('getConsumerConfig', { groupName: group })
   const [current] = settings.value ?? []
+  const isMissing = settings.error?.kind === 'missing'
   const topics = topicsOf(progress.value?.queues ?? [])
   return html`
     <p><a href="#/groups">${t('All consumer groups')}</a></p>
     <div class="row">
       <h1>${group}</h1>
       <a href=${deadLettersLink(group)}>${t('Dead letters')}</a>
-      ${!isReadOnly && groupButtons(group, topics, progress.again)}
+      ${!isReadOnly && !isMissing && groupButtons(group, topics, progress.again)}
       ${!isReadOnly && current && settingButtons(group, current, settings.again)}
     </div>
-    ${settings.error?.kind === 'failed' && failure(settings.error)}
+    ${settings.error?.kind !== 'forbidden' && failure(settings.error)}
+    ${settings.value && disabledNote(settings.value)}
     ${connections.value && differences(connections.value)}
     ${progress.value && metricsOf(progress.value)}
     ${progress.value?.blocked && blockedKeys(progress.value.blocked, isReadOnly, progress.again)}
@@ -259,6 +270,11 @@ export function ConsumerGroupView({
     <section class="card"><h2>${t('Queue details')}</h2>
       ${renderResponse(progress, waiting)}</section>
     ${accounting(progress.value?.accounting?.concat(progress.value.unsubscribed ?? []))}`
+}
+
+function disabledNote(all: readonly Settings[]): ComponentChild {
+  const names = all.flatMap(({ broker, config }) => (config.consumeEnable ? [] : broker)).join(', ')
+  return names && html`<p class="bad">${t('Consumption is disabled on {names}.', { names })}</p>`
 }
 
 /** Brokers store this for -1. */
@@ -366,39 +382,78 @@ function differences({ mixedSubscriptions }: Connections): ComponentChild {
     ${table(VARIANT_COLUMNS, rows, '')}</section>`
 }
 
+/** The retry topic of remoting consumers comes last. */
 function topicsOf(queues: Progress['queues']): string[] {
-  return [...new Set(queues.map(({ topic }) => topic))].filter((topic) => !topic.startsWith(RETRY))
+  const rank = (topic: string): number => (topic.startsWith(RETRY) ? 1 : 0)
+  return [...new Set(queues.map(({ topic }) => topic))].sort((a, b) => rank(a) - rank(b))
 }
 
 function groupButtons(group: string, topics: readonly string[], again: () => void): ComponentChild {
-  const topic = { name: 'topic', label: t('Topic'), choices: topics }
+  // A new consumer group has no offsets yet, so any topic may be typed.
+  const topic = {
+    name: 'topic',
+    label: t('Topic'),
+    suggestions: topics,
+    value: topics.find((one) => !one.startsWith(RETRY)) ?? '',
+  }
+  const retries: Field = {
+    name: 'dropRetries',
+    label: t('Its retries and messages in flight'),
+    choices: [
+      ['', t('are still delivered')],
+      ['true', t('are dropped')],
+    ],
+  }
   const reset = {
     title: t('Reset the offsets of {group}', { group }),
     text: t(
       'Consumption resumes at the first message stored at that time, replaying or skipping messages.',
     ),
-    fields: [topic, { name: 'at', label: t('Time'), type: 'datetime-local' as const }],
+    fields: [topic, { name: 'at', label: t('Time'), type: 'datetime-local' as const }, retries],
     action: t('Reset'),
     isDanger: true,
     done: again,
   }
   const skip = {
     title: t('Skip the backlog of {group}?', { group }),
-    fields: [topic],
+    fields: [{ name: 'topic', label: t('Topic'), choices: topics }, retries],
+    preview: (values: object) =>
+      losses('skipAccumulatedMessage', { group, ...values, dryRun: true }),
     action: t('Skip'),
     isDanger: true,
     done: again,
   }
+  const noticeOf = (result: Reset): Notice | undefined => afterReset(group, result)
   const move = (): void =>
-    confirmChange('resetOffsetByTime', reset, ({ at = '', ...values }) => {
-      return { group, ...values, timestamp: new Date(at).getTime() }
-    })
+    confirmChange(
+      'resetOffsetByTime',
+      reset,
+      ({ at = '', ...values }) => {
+        return { group, ...values, timestamp: new Date(at).getTime(), mustExist: true }
+      },
+      noticeOf,
+    )
   const drop = (): void =>
-    confirmChange('skipAccumulatedMessage', skip, (values) => ({ group, ...values }))
+    confirmChange('skipAccumulatedMessage', skip, (values) => ({ group, ...values }), noticeOf)
   return html`
-    <button disabled=${topics.length === 0} onClick=${move}>${t('Reset offsets')}</button>
+    <button onClick=${move}>${t('Reset offsets')}</button>
     <button disabled=${topics.length === 0} class="danger"
       onClick=${drop}>${t('Skip backlog')}</button>`
+}
+
+interface Reset {
+  readonly warnings?: readonly string[]
+  readonly leftBehind?: number
+}
+
+/** The command's advice on the retries that stay names its option, and not the dialog's field. */
+function afterReset(group: string, { warnings = [], leftBehind }: Reset): Notice | undefined {
+  const left = t(
+    'Still delivered, because they are in flight or in retry: {count}. Skip backlog can drop them. Remoting consumers have the retries of all their topics in {topic}.',
+    { count: whole(leftBehind), topic: RETRY + group },
+  )
+  const others = warnings.filter((text) => !/\. To drop /.test(text))
+  return warningsIn({ warnings: leftBehind ? [...others, left] : others })
 }
 
 function settingButtons(
@@ -412,10 +467,12 @@ function settingButtons(
     fields: settingFields(config),
     action: t('Change'),
     done,
+    ...ifDeleted(group),
   }
   const drop = {
     title: t('Delete {name}?', { name: group }),
     text: t('Its offsets and dead letters are also deleted.'),
+    preview: () => losses('deleteSubGroup', { ...place, removeOffset: true, dryRun: true }),
     fields: [
       {
         name: 'running',
@@ -435,6 +492,7 @@ function settingButtons(
   const onChange = (): void =>
     confirmChange('updateSubGroup', change, (values) => ({
       ...place,
+      mustExist: true,
       ...settings(changedValues(change.fields, values), config),
     }))
   const onDelete = (): void =>

@@ -2,16 +2,19 @@
  * A consumer group's dead letters: filter them, and resend or discard all that match, or some. An
  * action covers only the dead letters that existed when the list was loaded.
  */
+
 import type { ComponentChild } from 'preact'
 import { useState } from 'preact/hooks'
+import { changeQuery, currentQuery, submitted } from '../address.ts'
 import { change, type Options } from '../cluster-client.ts'
 import { type Field, type Progress, showDialog } from '../dialogs.ts'
 import { html } from '../html.ts'
 import { type Text, t } from '../language.ts'
+import type { MessageExcerpt } from '../message-excerpt.ts'
 import { type Column, downNote, renderResponse, table } from '../parts.ts'
 import { time, whole } from '../texts.ts'
+import { rangeFields, rangeIn, withUtcRange } from '../time-range.ts'
 import { useResponse } from '../use-response.ts'
-import type { MessageExcerpt } from './messages-view.ts'
 
 interface Letter extends MessageExcerpt {
   readonly broker: string
@@ -30,16 +33,12 @@ interface Listing {
   readonly resending?: 'outOfOrder' | 'impossible'
 }
 
-const FILTERS: readonly (readonly [option: string, label: Text])[] = [
+const FILTERS: readonly (readonly [name: string, label: Text])[] = [
   ['topic', 'Topic'],
   ['tag', 'Tag'],
   ['key', 'Key'],
-  ['contains', 'Body'],
+  ['text', 'Body'],
 ]
-const TIMES = [
-  ['beginTimestamp', 'from'],
-  ['endTimestamp', 'to'],
-] as const
 /** A filter that matches little must not delay the page, nor the next report of progress. */
 const EXAMINED_PER_REQUEST = 2_000
 
@@ -49,20 +48,22 @@ export function deadLettersLink(group: string): string {
 
 export function DeadLettersView(props: { group: string; isReadOnly: boolean }): ComponentChild {
   const { group, isReadOnly } = props
-  const [filter, setFilter] = useState<Options>({})
+  const query = currentQuery()
+  const filter = filterOf(query)
   /** Where each page after the first begins. */
-  const [starts, setStarts] = useState<readonly string[]>([])
+  const starts = query.get('pages')?.split(' ') ?? []
+  const setStarts = (all: readonly string[]): void => changeQuery({ pages: all.join(' ') })
   const [outcome, setOutcome] = useState('')
   const options = { group, ...filter, ranges: starts.at(-1), examine: EXAMINED_PER_REQUEST }
   const response = useResponse<Listing>('deadLetterList', options)
   const restart = (text: string): void => {
     setOutcome(text)
-    setStarts([])
+    // A change may end after the visitor has left this page.
+    if (location.hash.startsWith(deadLettersLink(group))) setStarts([])
     response.again()
   }
   const submit = (event: SubmitEvent): void => {
-    event.preventDefault()
-    setFilter(filterOf(new FormData(event.target as HTMLFormElement)))
+    changeQuery(withUtcRange(submitted(event)))
     restart('')
   }
   const raw = `#/messages?topic=${encodeURIComponent(`%DLQ%${group}`)}`
@@ -78,24 +79,20 @@ export function DeadLettersView(props: { group: string; isReadOnly: boolean }): 
     <form class="row card filters" onSubmit=${submit}>
       ${FILTERS.map(
         ([name, label]) =>
-          html`<input name=${name} aria-label=${t(label)} placeholder=${t(label)} />`,
+          html`<input name=${name} aria-label=${t(label)} placeholder=${t(label)}
+            defaultValue=${query.get(name) ?? ''} />`,
       )}
-      ${TIMES.map(
-        ([name, label]) =>
-          html`<label>${t(label)} <input type="datetime-local" name=${name} /></label>`,
-      )}
+      ${rangeFields(query)}
       <button class="main">${t('Filter')}</button>
     </form>
     <p role="status" class="good" hidden=${outcome === ''}>${outcome}</p>
     <section class="card">${renderResponse(response, draw)}</section>`
 }
 
-function filterOf(form: FormData): Options {
-  const given = [...form].filter(([, text]) => text !== '')
-  const isTime = (name: string): boolean => TIMES.some(([option]) => option === name)
-  return Object.fromEntries(
-    given.map(([name, text]) => [name, isTime(name) ? new Date(`${text}`).getTime() : `${text}`]),
-  )
+function filterOf(query: URLSearchParams): Options {
+  const [topic, tag, key, contains] = FILTERS.map(([name]) => query.get(name) || undefined)
+  const hasText = topic ?? tag ?? key ?? contains
+  return { ...(hasText && { topic, tag, key, contains, ignoreCase: true }), ...rangeIn(query) }
 }
 
 function pager(
@@ -119,7 +116,7 @@ interface LettersProps extends Listing {
   done(outcome: string): void
 }
 
-const COLUMNS: Column[] = ['', 'Body', 'Topic', 'Tag', 'Keys', 'Dead since', 'Broker', 'Reason']
+const COLUMNS: Column[] = ['', 'Body', 'Topic', 'Tag', 'Keys', 'Dead since', 'Broker', '~Reason']
 
 function Letters(props: LettersProps): ComponentChild {
   const { letters, pending, rest, isReadOnly } = props
@@ -189,6 +186,17 @@ interface Action {
   readonly fields: readonly Field[]
 }
 
+export const CONSUME_MODE: Field = {
+  name: 'consumeMode',
+  label: t('Consumer type'),
+  value: '',
+  choices: [
+    ['', t('detect automatically')],
+    ['PULL', t('remoting push consumers')],
+    ['POP', t('gRPC consumers')],
+  ],
+}
+
 const RESEND: Action = {
   command: 'resendDeadLetters',
   labels: { all: 'Resend all', matching: 'Resend matching', selected: 'Resend selected' },
@@ -196,18 +204,7 @@ const RESEND: Action = {
   effect: 'Only {group} receives them again, and they leave this list.',
   outcome: 'Resent: {count}',
   isDanger: false,
-  fields: [
-    {
-      name: 'consumeMode',
-      label: t('Consumer type'),
-      value: '',
-      choices: [
-        ['', t('detect automatically')],
-        ['PULL', t('remoting push consumers')],
-        ['POP', t('gRPC consumers')],
-      ],
-    },
-  ],
+  fields: [CONSUME_MODE],
 }
 
 const DISCARD: Action = {
@@ -235,7 +232,7 @@ function confirm(action: Action, scope: Scope, { group, done }: LettersProps): v
   // These outlive a failed attempt, so that the next one continues.
   let { ranges } = scope.options
   let [examined, matched, alreadyHandled] = [0, 0, 0]
-  const act = async (values: Record<string, string>, progress: Progress): Promise<void> => {
+  const act = async (values: Record<string, string>, progress: Progress): Promise<undefined> => {
     const report = (): void =>
       progress.report(examined / scope.toExamine, t(outcome, { count: whole(matched) }))
     for (report(); ranges !== '' && !progress.isCancelled; report()) {

@@ -2,33 +2,23 @@
  * Searches messages by topic and time, key, tag or id, and shows them decoded. The URL holds the
  * whole search, so that it can be shared and browser history works.
  */
+
 import type { ComponentChild } from 'preact'
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
+import { submitted } from '../address.ts'
 import type { Options } from '../cluster-client.ts'
-import { confirmChange } from '../dialogs.ts'
+import { confirmChange, type Notice } from '../dialogs.ts'
 import { filterFields, filterIn } from '../filter-fields.ts'
 import { html } from '../html.ts'
 import { t } from '../language.ts'
 import { readable } from '../message-body.ts'
+import type { MessageExcerpt } from '../message-excerpt.ts'
 import { type Column, renderResponse, table } from '../parts.ts'
 import { exactTime, time, whole } from '../texts.ts'
+import { rangeFields, rangeIn, withUtcRange } from '../time-range.ts'
 import { useResponse } from '../use-response.ts'
+import { CONSUME_MODE } from './dead-letters-view.ts'
 import { TimelineView } from './timeline-view.ts'
-
-/** What a row of a list needs. */
-export interface MessageExcerpt {
-  readonly offsetMessageId: string
-  readonly topic: string
-  readonly queueId: number
-  readonly queueOffset: number
-  readonly tags?: string
-  readonly keys?: string
-  readonly storeTimestamp: number
-  readonly bodyBytes: number
-  readonly body?: string
-  /** Set for a timer, delayed or half message that has not reached its topic. */
-  readonly heldAs?: string
-}
 
 interface Message extends MessageExcerpt {
   readonly messageId: string
@@ -63,10 +53,8 @@ export function MessagesView({ query, isReadOnly }: Props): ComponentChild {
     Object.hasOwn(MODE_NAMES, given) ? (given as SearchMode) : 'time',
   )
   const submit = (event: SubmitEvent): void => {
-    event.preventDefault()
-    const fields = new FormData(event.target as HTMLFormElement)
-    const texts = [...fields].map(([name, text]) => [name, String(text).trim()] as const)
-    const search = new URLSearchParams(texts.filter(([, text]) => text !== '').map(addressPart))
+    const values = Object.entries(withUtcRange(submitted(event)))
+    const search = new URLSearchParams(values.filter(([, text]) => text !== ''))
     const address = `#/messages?${search}`
     // Repeating a search reloads its results.
     if (location.hash === address) dispatchEvent(new Event('search'))
@@ -85,29 +73,11 @@ export function MessagesView({ query, isReadOnly }: Props): ComponentChild {
           ([key, name]) => html`<option value=${key}>${name}</option>`,
         )}
       </select>
-      ${mode === 'time' ? span(query) : valueField(mode, query)}
+      ${mode === 'time' ? rangeFields(query) : valueField(mode, query)}
       <button class="main">${t('Find')}</button>
       ${mode === 'time' && html`<div class="row filter">${filterFields(filterIn(query))}</div>`}
     </form>
     ${topic !== '' && html`<${SearchResults} query=${query} isReadOnly=${isReadOnly} />`}`
-}
-
-/** The form uses local time, and the URL uses UTC. */
-function addressPart([name, text]: readonly [string, string]): [string, string] {
-  return [name, name === 'from' || name === 'to' ? new Date(text).toISOString() : text]
-}
-
-function span(query: URLSearchParams): ComponentChild {
-  const field = (name: 'from' | 'to'): ComponentChild =>
-    html`<label>${t(name)} <input type="datetime-local" name=${name} step="1"
-      defaultValue=${localText(query.get(name))} /></label>`
-  return html`${field('from')}${field('to')}`
-}
-
-function localText(address: string | null): string {
-  const at = new Date(address ?? '')
-  if (Number.isNaN(at.getTime())) return ''
-  return new Date(at.getTime() - at.getTimezoneOffset() * 60_000).toISOString().slice(0, 19)
 }
 
 function valueField(mode: SearchMode, query: URLSearchParams): ComponentChild {
@@ -121,23 +91,25 @@ interface Page {
   readonly next?: { readonly endMs: number; readonly skip: number }
   /** Only with a filter. */
   readonly scannedCount?: number
+  readonly warnings?: readonly string[]
 }
 
 /** The command and options that perform the search. */
 function commandOf(query: URLSearchParams): [command: string, options: Options] {
   const [topic, by, value] = ['topic', 'by', 'value'].map((name) => query.get(name) ?? '')
-  if (by === 'key') return ['queryMsgByKey', { topic, msgKey: value }]
-  if (by === 'tag') return ['queryMsgByKey', { topic, msgKey: value, keyType: 'T' }]
   if (by === 'id') {
     const command = OFFSET_ID.test(value ?? '') ? 'queryMsgById' : 'queryMsgByUniqueKey'
     return [command, { topic, msgId: value }]
   }
-  const timeOf = (name: string): number | undefined =>
-    query.has(name) ? new Date(query.get(name) ?? '').getTime() : undefined
-  const endTimestamp = timeOf('before') ?? timeOf('to')
-  const skip = query.get('skip') ?? undefined
-  const range = { beginTimestamp: timeOf('from'), endTimestamp, skip }
-  return ['queryMsgByTime', { topic, ...range, ...filterIn(query) }]
+  const before = query.get('before')
+  const page = before && { endTimestamp: new Date(before).getTime(), skip: query.get('skip') ?? 0 }
+  const filter =
+    by === 'key'
+      ? { key: value, undelivered: !before }
+      : by === 'tag'
+        ? { tag: value }
+        : filterIn(query)
+  return ['queryMsgByTime', { topic, ...rangeIn(query), ...page, ...filter }]
 }
 
 function pageOf(response: Page | Message | readonly Message[]): Page {
@@ -156,13 +128,16 @@ function SearchResults({ query, isReadOnly }: Props): ComponentChild {
   const other = useResponse<Message[]>(isOther ? 'queryMsgByUniqueKey' : undefined, options)
   /** False: the visitor has closed the message. */
   const [chosen, setShown] = useState<Message | false>()
-  const response = isOther ? other : first
+  // The reason why an offset id names no message of this topic says more.
+  const response = isOther && !(other.error && first.error?.kind === 'missing') ? other : first
   useSearchAgain(response.again)
   return renderResponse(response, (value) => {
-    const { messages, next, scannedCount } = pageOf(value)
+    const { messages, next, scannedCount, warnings = [] } = pageOf(value)
     const empty = t(scannedCount ? 'No scanned message matches.' : 'No message found.')
     // A search by id or key usually has one result, which needs no further click.
-    const shown = chosen ?? (command !== 'queryMsgByTime' && messages.length === 1 && messages[0])
+    const isComplete = query.has('value') && !next && !query.has('before')
+    const isOnly = isComplete && messages.length === 1
+    const shown = chosen ?? (isOnly && messages[0])
     const rows = messages.map((message) => [
       html`<button class="plain" onClick=${() => setShown(message)}>${t('Show')}</button>`,
       ...cellsOf(message),
@@ -173,7 +148,8 @@ function SearchResults({ query, isReadOnly }: Props): ComponentChild {
         html`<${OneMessage} message=${shown} isReadOnly=${isReadOnly}
         isChosen=${shown === chosen} close=${() => setShown(false)} />`
       }
-      <section class="card results">${scanNote(scannedCount, next)}
+      <section class="card results">${!isComplete && scanNote(scannedCount, next)}
+        ${warnings.map((text) => html`<p class="bad">${text}</p>`)}
         ${table(MESSAGE_COLUMNS, rows, empty)}${pages(query, next)}</section>`
   })
 }
@@ -240,6 +216,7 @@ interface OneMessageProps {
 function OneMessage({ message, isReadOnly, isChosen, close }: OneMessageProps): ComponentChild {
   const { topic, properties, body, bodyBase64 } = message
   const place = useRef<HTMLElement>(null)
+  const [resendCount, setResendCount] = useState(0)
   // The clicked row may be far down in the list.
   useLayoutEffect(() => {
     if (isChosen) place.current?.scrollIntoView({ block: 'nearest' })
@@ -264,11 +241,11 @@ function OneMessage({ message, isReadOnly, isChosen, close }: OneMessageProps): 
   return html`<section class="card" aria-label=${t('Message')} ref=${place}>
     <div class="row"><h2>${message.messageId}</h2>
       <a href=${linkTo(message)}>${t('Link')}</a>
-      ${isLetter && html`<button onClick=${() => sendAgain(message)}>${t('Resend')}</button>`}
+      ${isLetter && html`<button onClick=${() => sendAgain(message, () => setResendCount(resendCount + 1))}>${t('Resend')}</button>`}
       <button onClick=${close}>${t('Close')}</button></div>
     <div class="stack">
       <div><h2>${t('Body')}</h2><pre>${text}</pre></div>
-      <${TimelineView} topic=${topic} msgId=${message.offsetMessageId} />
+      <${TimelineView} key=${resendCount} topic=${topic} msgId=${message.offsetMessageId} />
       <div><h2>${t('Message')}</h2>
         ${table(['Field', '~Value'], [...facts, ...Object.entries(properties)], '')}</div>
     </div>
@@ -276,17 +253,38 @@ function OneMessage({ message, isReadOnly, isChosen, close }: OneMessageProps): 
 }
 
 /** A permalink to the message. */
-export function linkTo({ topic, offsetMessageId }: MessageExcerpt): string {
+export function linkTo({
+  topic,
+  offsetMessageId,
+}: Pick<MessageExcerpt, 'topic' | 'offsetMessageId'>): string {
   return `#/messages?${new URLSearchParams({ topic, by: 'id', value: offsetMessageId })}`
 }
 
-function sendAgain({ topic, offsetMessageId }: Message): void {
+function sendAgain({ topic, offsetMessageId }: Message, done: () => void): void {
   const group = topic.slice(DEAD_LETTERS.length)
   const question = {
     title: t('Resend this message to {group}?', { group }),
     text: t('Only this consumer group receives it, after later messages of its key.'),
+    fields: [CONSUME_MODE],
     action: t('Resend'),
-    done: () => {},
+    rejections: {
+      missing: t('This dead letter was already resent or discarded, so it was not resent now.'),
+    },
+    done,
   }
-  confirmChange('resendDeadLetter', question, () => ({ group, msgId: offsetMessageId }))
+  const noticeOf = ({ isRemoved }: { isRemoved: boolean }): Notice => ({
+    title: t('Resent: {count}', { count: 1 }),
+    text: isRemoved
+      ? t('{group} receives it again, and it is no longer a dead letter.', { group })
+      : t(
+          '{group} receives it again. This broker keeps the dead letter, so each resend delivers it.',
+          { group },
+        ),
+  })
+  confirmChange(
+    'resendDeadLetter',
+    question,
+    (values) => ({ group, msgId: offsetMessageId, ...values }),
+    noticeOf,
+  )
 }

@@ -1,6 +1,6 @@
 /** The settings page: the brokers' effective settings, and where replicas differ. */
 import type { ComponentChild } from 'preact'
-import { useState } from 'preact/hooks'
+import { queryFlag } from '../address.ts'
 import { html } from '../html.ts'
 import { t } from '../language.ts'
 import type { Column } from '../parts.ts'
@@ -14,15 +14,13 @@ type Reports = readonly Report<BrokerConfigs>[]
 const COLUMNS: Column[] = ['Name', '~Value']
 
 export function SettingsView(): ComponentChild {
-  const [onlyDifferent, setOnlyDifferent] = useState(false)
-  const onChange = (event: Event): void =>
-    setOnlyDifferent((event.target as HTMLInputElement).checked)
+  const onlyDifferent = queryFlag('different')
   const draw = (reports: Reports): ComponentChild => {
     const names = reports.flatMap(({ node, value }) => Object.keys(value[node.address] ?? {}))
     const rows = [...new Set(names)]
       .sort((left, right) => left.localeCompare(right))
       .map((name) => row(name, reports))
-      .filter(({ differs }) => differs || !onlyDifferent)
+      .filter(({ differs }) => differs || !onlyDifferent.checked)
     return html`<${SearchTable} columns=${COLUMNS} rows=${rows} prompt=${t('Find a setting')}
       empty=${t('Nothing found.')} />`
   }
@@ -30,7 +28,7 @@ export function SettingsView(): ComponentChild {
   return html`
     <div class="row">
       <h1>${t('Broker settings')}</h1>
-      <label><input type="checkbox" onChange=${onChange} /> ${label}</label>
+      <label><input type="checkbox" ...${onlyDifferent} /> ${label}</label>
     </div>
     ${useReplicaReports('getBrokerConfig', 'brokerAddr', draw)}`
 }

@@ -1,14 +1,17 @@
 /** The live tail of a topic. Invariant: it keeps only excerpts of the latest messages. */
+
 import type { ComponentChild } from 'preact'
 import { useRef, useState } from 'preact/hooks'
+import { changeQuery, currentQuery, submitted } from '../address.ts'
 import { tail } from '../cluster-client.ts'
 import { type Filter, filterFields, filterIn } from '../filter-fields.ts'
 import { html } from '../html.ts'
 import { t } from '../language.ts'
+import type { MessageExcerpt } from '../message-excerpt.ts'
 import { renderResponse, table } from '../parts.ts'
 import { whole } from '../texts.ts'
 import { useLoaded } from '../use-response.ts'
-import { cellsOf, linkTo, MESSAGE_COLUMNS, type MessageExcerpt } from './messages-view.ts'
+import { cellsOf, linkTo, MESSAGE_COLUMNS } from './messages-view.ts'
 
 const EVERY_MS = 1_000
 const MAX_ROWS = 200
@@ -23,10 +26,10 @@ interface Tail {
 
 export function TailView({ topic }: { topic: string }): ComponentChild {
   const [isPaused, setPaused] = useState(false)
-  const [filter, setFilter] = useState<Filter>({})
+  const filter = filterIn(currentQuery())
+  const key = JSON.stringify(filter)
   const submit = (event: SubmitEvent): void => {
-    event.preventDefault()
-    setFilter(filterIn(new FormData(event.target as HTMLFormElement)))
+    changeQuery(submitted(event))
     setPaused(false)
   }
   // Another filter starts a new tail, so that the counts and the rows belong to one filter.
@@ -37,7 +40,7 @@ export function TailView({ topic }: { topic: string }): ComponentChild {
     </div>
     <form class="row card" onSubmit=${submit}>
       ${filterFields(filter)}<button class="main">${t('Filter')}</button></form>
-    <${Rows} key=${JSON.stringify(filter)} topic=${topic} filter=${filter} isPaused=${isPaused} />`
+    <${Rows} key=${key} topic=${topic} filter=${filter} isPaused=${isPaused} />`
 }
 
 interface RowsProps {

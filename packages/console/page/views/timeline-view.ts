@@ -1,4 +1,5 @@
 /** A message's timeline: its status in each consumer group, and the events that led there. */
+
 import type { ComponentChild } from 'preact'
 import { html } from '../html.ts'
 import { t } from '../language.ts'
@@ -6,6 +7,7 @@ import { type Column, renderResponse, table } from '../parts.ts'
 import { exactTime, time } from '../texts.ts'
 import { useResponse } from '../use-response.ts'
 import { type BlockedKey, blockingMessage } from './blocked-keys-view.ts'
+import { deadLettersLink } from './dead-letters-view.ts'
 
 interface Outcome {
   readonly status: string
@@ -108,22 +110,35 @@ const EVENTS: Texts = {
 const GROUP_COLUMNS: Column[] = ['Consumer group', 'Status', '>Attempt', '~Detail']
 const EVENT_COLUMNS: Column[] = ['Time', 'Consumer group', 'Event', '>Attempt', '~Detail']
 
+/** The response of `queryMsgById`. */
+interface Tracked {
+  readonly topic: string
+  readonly properties: Readonly<Record<string, string>>
+  readonly timeline: Timeline
+}
+
 export function TimelineView(options: { topic: string; msgId: string }): ComponentChild {
-  const response = useResponse<{ timeline: Timeline }>('queryMsgById', { ...options })
+  const response = useResponse<Tracked>('queryMsgById', { ...options })
   return html`<section aria-label=${t('Timeline')}>
     <div class="row"><h2>${t('Timeline')}</h2>
       <button onClick=${response.again}>${t('Refresh')}</button></div>
-    ${renderResponse(response, ({ timeline }) => content(timeline))}</section>`
+    ${renderResponse(response, content)}</section>`
 }
 
-function content(timeline: Timeline): ComponentChild {
+function content(tracked: Tracked): ComponentChild {
+  const { timeline } = tracked
   const { message, groups, events, hasHiddenGroups } = timeline
   const notes = [
     ...timeline.missing.map((part) => t('{broker} is not included: {error}', part)),
     hasHiddenGroups && t('Consumer groups that you may not see are omitted.'),
     timeline.hasMoreGroups && t('More consumer groups read it than are shown.'),
   ]
-  const rows = groups.map((one) => [one.group, statusOf(one), one.attempt, detailOf(one)])
+  const rows = groups.map((one) => [
+    one.group,
+    statusOf(one),
+    one.attempt,
+    letterDetail(one.status, one.group, tracked) ?? detailOf(one),
+  ])
   const showsGroups = rows.length > 0 || (message.status === 'STORED' && !hasHiddenGroups)
   return html`<p>${t('Status')}: ${statusOf(message)} ${detailOf(message)}</p>
     ${showsGroups && table(GROUP_COLUMNS, rows, t('No consumer group reads this topic.'))}
@@ -132,7 +147,7 @@ function content(timeline: Timeline): ComponentChild {
       events.length > 0 &&
       table(
         EVENT_COLUMNS,
-        events.map((event) => eventRow(event, timeline)),
+        events.map((event) => eventRow(event, tracked)),
         '',
       )
     }
@@ -145,6 +160,18 @@ const FAILED: readonly string[] = ['DEAD_LETTERED', 'DISCARDED', 'EXPIRED', 'PUR
 function statusOf({ status }: Outcome): ComponentChild {
   const tone = DONE.includes(status) ? 'good' : FAILED.includes(status) ? 'bad' : 'quiet'
   return html`<b class="status ${tone}">${STATUSES[status] ?? status}</b>`
+}
+
+function letterDetail(status: string, group: string, tracked: Tracked): ComponentChild {
+  if (status === 'DISCARDED') return t('It is not delivered, and cannot be resent.')
+  if (status !== 'DEAD_LETTERED') return undefined
+  return html`<div>${failureIn(group, tracked)}</div> <a href=${deadLettersLink(group)}>${t('It is delivered again only if it is resent.')}</a>`
+}
+
+/** Only the dead letter itself has the reason, if its consumer has given one. */
+function failureIn(group: string, { topic, properties }: Tracked): string | undefined {
+  const reason = topic === `%DLQ%${group}` ? properties.__FAILURE_REASON : undefined
+  return reason && t('Its last attempt failed: {reason}', { reason })
 }
 
 function detailOf({ status, reason, dueMs, blockedBy }: Outcome): ComponentChild {
@@ -185,8 +212,8 @@ function failedAttempt(event: TimelineEvent, { events, groups }: Timeline): numb
   return hasFailed ? attempt : undefined
 }
 
-function eventRow(event: TimelineEvent, timeline: Timeline): unknown[] {
-  const failed = failedAttempt(event, timeline)
+function eventRow(event: TimelineEvent, tracked: Tracked): unknown[] {
+  const failed = failedAttempt(event, tracked.timeline)
   const { kind, trace, broker = '', queueId, queueOffset = 0 } = event
   const isOfConsumer = /^Sub/.test(trace?.type ?? '')
   const host = trace?.clientHost ?? event.bornHost
@@ -196,6 +223,7 @@ function eventRow(event: TimelineEvent, timeline: Timeline): unknown[] {
     producerGroup && t('producer group {name}', { name: producerGroup }),
     queueId !== undefined &&
       t('{broker}, queue {queueId}, offset {queueOffset}', { broker, queueId, queueOffset }),
+    kind === 'DEAD_LETTERED' && (failureIn(event.group ?? '', tracked) ?? `%DLQ%${event.group}`),
     dueText(event.dueMs, kind === 'POPPED' || kind === 'TIMEOUT_CHANGED'),
     trace?.success !== undefined && t(trace.success ? 'success' : 'failed'),
     trace?.costMs !== undefined && t('{count} ms', { count: trace.costMs }),

@@ -1,11 +1,22 @@
 /** The topic pages: the list of topics, and one topic with its queues and consumer groups. */
 
 import type { ComponentChild } from 'preact'
-import { useMemo, useState } from 'preact/hooks'
+import { useMemo } from 'preact/hooks'
+import { queryFlag } from '../address.ts'
 import { Rejection, change as runChange } from '../cluster-client.ts'
-import { changedValues, confirmChange, type Field, showDialog, showWarnings } from '../dialogs.ts'
+import {
+  changedValues,
+  confirmChange,
+  type Field,
+  IF_TAKEN,
+  ifDeleted,
+  type Notice,
+  showDialog,
+  warningsIn,
+} from '../dialogs.ts'
 import { html } from '../html.ts'
-import { t } from '../language.ts'
+import { type Text, t } from '../language.ts'
+import { losses } from '../losses.ts'
 import { type Column, keyMetrics, renderResponse, table } from '../parts.ts'
 import { type Pending, pendingLosses, pendingMetrics, uncountedText } from '../pending.ts'
 import { gaps, type Metric, type Summary, SummaryList, totals } from '../summary-list.ts'
@@ -13,6 +24,7 @@ import { size, tenths, time, whole } from '../texts.ts'
 import { useCluster } from '../throughput.ts'
 import { useResponse } from '../use-response.ts'
 import { Readers } from './consumer-groups-view.ts'
+import { linkTo } from './messages-view.ts'
 
 const LIST_EVERY_MS = 10_000
 const METRICS: readonly Metric[] = [
@@ -28,7 +40,8 @@ const WITH_HISTORY: readonly Metric[] = [
 ]
 
 export function TopicsView({ isReadOnly }: { isReadOnly: boolean }): ComponentChild {
-  const [withSystem, setWithSystem] = useState(false)
+  const system = queryFlag('system')
+  const withSystem = system.checked
   const response = useResponse<Summary>('topicSummary', { all: withSystem }, LIST_EVERY_MS)
   // The names alone come sooner, above all after a restart, when brokers first open their queues.
   const { value: names } = useResponse<string[]>('topicList', { user: !withSystem })
@@ -37,12 +50,11 @@ export function TopicsView({ isReadOnly }: { isReadOnly: boolean }): ComponentCh
   const { nodes = [] } = useCluster()
   const clusters = [...new Set(nodes.map(({ cluster }) => cluster))]
   const metrics = summary?.rows.some((row) => 'historyBytes' in row) ? WITH_HISTORY : METRICS
-  const onSystem = (event: Event): void => setWithSystem((event.target as HTMLInputElement).checked)
   return html`
     <div class="row">
       <h1>${t('Topics')}</h1>
-      <label><input type="checkbox" onChange=${onSystem} /> ${t('include system topics')}</label>
-      ${!isReadOnly && html`<button class="main" onClick=${() => create(clusters, response.again)}>${t('New topic')}</button>`}
+      <label><input type="checkbox" ...${system} /> ${t('include system topics')}</label>
+      ${!isReadOnly && html`<button class="main" disabled=${clusters.length === 0} onClick=${() => create(clusters, response.again)}>${t('New topic')}</button>`}
     </div>
     ${renderResponse(
       { value: summary?.rows ?? unmeasured, error },
@@ -87,8 +99,8 @@ function create(clusters: readonly string[], done: () => void): void {
   ]
   confirmChange(
     'updateTopic',
-    { title: t('New topic'), fields, action: t('Create'), done },
-    (values) => settings(values),
+    { title: t('New topic'), fields, action: t('Create'), done, ...IF_TAKEN },
+    (values) => ({ ...settings(values), mustBeNew: true }),
   )
 }
 
@@ -130,7 +142,7 @@ interface QueueData {
 
 interface Route {
   readonly brokerDatas: readonly { readonly cluster: string }[]
-  readonly queueDatas: readonly QueueData[]
+  readonly queueDatas: readonly (QueueData & { readonly brokerName: string })[]
 }
 
 const QUEUE_COLUMNS: Column[] = [
@@ -166,8 +178,25 @@ export function TopicView({
       <a href=${`#/topics/${encodeURIComponent(topic)}/tail`}>${t('Live tail')}</a>
       ${!isReadOnly && route && topicButtons(topic, route, attributes, pending, changed)}
     </div>
+    ${route && restrictions(route)}
     ${attributesText(response.value?.attributes)}
     ${renderResponse(response, topicStatus)}`
+}
+
+/** By the permission bits for reading and writing. */
+const RESTRICTIONS: ReadonlyMap<number, Text> = new Map([
+  [4, 'Read only on {names}: sends are rejected there.'],
+  [2, 'Write only on {names}: consumers receive nothing from there.'],
+  [0, 'Neither readable nor writable on {names}.'],
+])
+
+function restrictions({ queueDatas }: Route): ComponentChild {
+  return Array.from(RESTRICTIONS, ([bits, text]) => {
+    const names = queueDatas.flatMap(({ perm, brokerName }) =>
+      (perm & 6) === bits ? brokerName : [],
+    )
+    return names.length > 0 && html`<p class="bad">${t(text, { names: names.join(', ') })}</p>`
+  })
 }
 
 function attributesText(attributes: Attributes = {}): ComponentChild {
@@ -249,13 +278,21 @@ function topicButtons(
     fields,
     action: t('Change'),
     done,
+    ...ifDeleted(topic),
   }
   const loss = hasHistory
     ? t('Its messages become unreadable, and its history is discarded.')
     : t('Its messages become unreadable.')
   const drop = {
     title: t('Delete {name}?', { name: topic }),
-    text: [loss, ...pendingLosses(pending)].join(' '),
+    text: [
+      loss,
+      t(
+        'Its dead letters stay, but cannot be resent, except to remoting push consumers. Their retries are still delivered.',
+      ),
+      ...pendingLosses(pending),
+    ].join(' '),
+    preview: () => losses('deleteTopic', { topic, clusterName, dryRun: true }),
     action: t('Delete'),
     isDanger: true,
     done: () => {
@@ -266,31 +303,44 @@ function topicButtons(
     confirmChange('updateTopic', resize, (values) => ({
       topic,
       clusterName,
+      mustExist: true,
       ...settings(changedValues(fields, values), attributes),
     }))
-  const emptying = {
-    title: t('Purge {name}?', { name: topic }),
-    text: t(
-      'No consumer group receives the messages that its queues hold now. This cannot be undone.',
-    ),
-    action: t('Purge'),
-    isDanger: true,
-    done,
-  }
-  const purge = (): void => showDialog({ ...emptying, act: () => purgeAll(topic) })
   const remove = (): void => confirmChange('deleteTopic', drop, () => ({ topic, clusterName }))
   return html`
     <button onClick=${() => sendTo(topic, done)}>${t('Send a message')}</button>
     <button onClick=${change}>${t('Change')}</button>
-    <button class="danger" onClick=${purge}>${t('Purge')}</button>
+    <button class="danger" onClick=${() => purge(topic, done)}>${t('Purge')}</button>
     <button class="danger" onClick=${remove}>${t('Delete')}</button>`
 }
 
-async function purgeAll(topic: string): Promise<void> {
-  const result = await runChange('purgeTopic', { topic, yes: true })
-  showWarnings(result)
-  const names = (result as { unreachable: string[] }).unreachable.join(', ')
-  if (names !== '') throw new Rejection(t('Not included, because it is down: {names}', { names }))
+function purge(topic: string, done: () => void): void {
+  const act = async (): Promise<Notice | undefined> => {
+    const result = await runChange('purgeTopic', { topic, yes: true })
+    const names = (result as { unreachable: string[] }).unreachable.join(', ')
+    if (names === '') return warningsIn(result)
+    throw new Rejection(t('Not included, because it is down: {names}', { names }))
+  }
+  showDialog({
+    title: t('Purge {name}?', { name: topic }),
+    text: t(
+      'No consumer group receives the messages that its queues hold now. Retries, messages in flight and pending messages are still delivered. This cannot be undone.',
+    ),
+    preview: () => losses('purgeTopic', { topic }),
+    action: t('Purge'),
+    isDanger: true,
+    act,
+    done,
+    ...ifDeleted(topic),
+  })
+}
+
+interface Sent {
+  readonly broker: string
+  readonly queueId: number
+  readonly queueOffset: number
+  readonly messageId: string
+  readonly offsetMessageId: string
 }
 
 function sendTo(topic: string, done: () => void): void {
@@ -300,5 +350,15 @@ function sendTo(topic: string, done: () => void): void {
     { name: 'key', label: t('Keys, separated by spaces'), isOptional: true },
   ]
   const question = { title: t('Send to {topic}', { topic }), fields, action: t('Send'), done }
-  confirmChange('sendMessage', question, (values) => ({ topic, ...values }))
+  const noticeOf = ({ messageId, offsetMessageId, ...place }: Sent): Notice => ({
+    title: t('Message stored'),
+    text: html`${t('{broker}, queue {queueId}, offset {queueOffset}', place)}<br />${t('Id')}: <a
+      href=${linkTo({ topic, offsetMessageId })}>${messageId}</a>`,
+  })
+  confirmChange(
+    'sendMessage',
+    { ...question, ...ifDeleted(topic) },
+    (values) => ({ topic, ...values, mustExist: true }),
+    noticeOf,
+  )
 }

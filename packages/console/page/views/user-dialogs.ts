@@ -1,7 +1,6 @@
 /** The dialogs that create, change and delete users and ACL entries, on all broker groups. */
 import type { ComponentChild } from 'preact'
-import type { Options } from '../cluster-client.ts'
-import { changedValues, confirmChange, type Field } from '../dialogs.ts'
+import { changedValues, confirmChange, type Field, ifDeleted } from '../dialogs.ts'
 import { html } from '../html.ts'
 import { t } from '../language.ts'
 
@@ -47,7 +46,7 @@ export function createUser({ clusterName, done }: Target): void {
     action: t('Create'),
     done,
   }
-  confirmChange('createUser', question, (values) => ({ clusterName, ...trimmed(values) }))
+  confirmChange('createUser', question, (values) => ({ clusterName, ...values }))
 }
 
 export function userButtons(user: User, { clusterName, done }: Target): ComponentChild {
@@ -87,15 +86,10 @@ export function userButtons(user: User, { clusterName, done }: Target): Componen
   return buttons(
     () =>
       confirmChange('updateUser', change, (values) => {
-        return { clusterName, username, ...trimmed(changedValues(fields, values)) }
+        return { clusterName, username, ...changedValues(fields, values) }
       }),
     () => confirmChange('deleteUser', drop, () => ({ clusterName, username })),
   )
-}
-
-/** The sign-in form trims keys too, so a pasted blank would lock the user out. */
-function trimmed(values: Record<string, string>): Options {
-  return Object.fromEntries(Object.entries(values).map(([name, text]) => [name, text.trim()]))
 }
 
 function permissionFields(entry?: AclEntry): Field[] {
@@ -137,7 +131,7 @@ export function createAcl(usernames: readonly string[], { clusterName, done }: T
     done,
   }
   confirmChange('createAcl', question, ({ username, ...values }) => {
-    return { clusterName, subject: `User:${username}`, ...trimmed(values) }
+    return { clusterName, subject: `User:${username}`, ...values }
   })
 }
 
@@ -146,10 +140,21 @@ export function aclButtons(entry: AclEntry, { clusterName, done }: Target): Comp
   const selection = { clusterName, subject: `User:${username}`, resources: resource, policyType }
   const name = t('the entry of {username} for {resource}', { username, resource })
   const fields = permissionFields(entry)
-  const change = { title: t('Change {name}', { name }), fields, action: t('Change'), done }
+  const change = {
+    title: t('Change {name}', { name }),
+    fields,
+    action: t('Change'),
+    done,
+    ...ifDeleted(name),
+  }
   const drop = { title: t('Delete {name}?', { name }), action: t('Delete'), isDanger: true, done }
   return buttons(
-    () => confirmChange('createAcl', change, (values) => ({ ...selection, ...trimmed(values) })),
+    () =>
+      confirmChange('createAcl', change, (values) => ({
+        ...selection,
+        ...values,
+        mustExist: true,
+      })),
     () => confirmChange('deleteAcl', drop, () => selection),
   )
 }

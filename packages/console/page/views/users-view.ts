@@ -83,7 +83,7 @@ function ClusterUsers({ clusterName, nodes, isReadOnly }: Props): ComponentChild
     return config?.authorizationEnabled === 'false' && config.aclEnable !== 'true'
   })
   const drawAcls = (all: readonly Reported<Acl>[]): ComponentChild =>
-    html`<${SearchTable} columns=${ACL_COLUMNS} rows=${aclRows(all, nodes, target)}
+    html`<${SearchTable} columns=${ACL_COLUMNS} rows=${aclRows(all, nodes, target)} name="acl"
       prompt=${t('Find a user or a resource')} empty=${t('There is no ACL entry.')} />`
   const draw = (all: readonly Reported<User>[]): ComponentChild => {
     // Super users have all permissions, whatever their ACL says.

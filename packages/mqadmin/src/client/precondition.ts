@@ -12,9 +12,13 @@ export interface Precondition {
   readonly mustExist?: boolean | undefined
 }
 
+export const MUST_EXIST: OptionSpec = {
+  flags: '--mustExist',
+  description: 'only change it, on the broker groups that have it',
+}
 export const PRECONDITION_OPTIONS: readonly OptionSpec[] = [
   { flags: '--mustBeNew', description: 'only create it; fail if it already exists' },
-  { flags: '--mustExist', description: 'only change it, on the broker groups that have it' },
+  MUST_EXIST,
 ]
 
 export interface Target<Settings> {
@@ -31,7 +35,7 @@ export async function targetsUnder<Settings>(
   { mustBeNew, mustExist }: Precondition,
   name: string,
   all: readonly Target<Settings>[],
-  isUnfinished: (current: Settings, address: string) => boolean | Promise<boolean>,
+  isUnfinished: (current: Settings, address: string) => boolean | Promise<boolean> = () => false,
 ): Promise<readonly Target<Settings>[]> {
   if (mustBeNew && mustExist) throw new UsageError('--mustBeNew excludes --mustExist')
   const having = all.filter(({ current }) => current !== undefined)

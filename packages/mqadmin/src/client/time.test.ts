@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { UsageError } from './errors.ts'
-import { formatTime, formatZonedTime, parseTime } from './time.ts'
+import { formatTime, formatZonedTime, parseEndTime, parseTime } from './time.ts'
 
 test('times are milliseconds or a local calendar time', () => {
   assert.equal(parseTime('1795407443151'), 1795407443151)
@@ -48,4 +48,12 @@ test('local time follows a POSIX zone, as containers often set it', (t) => {
   process.env.TZ = 'CST-8'
   assert.equal(formatTime(1e12), '2001-09-09 09:46:40.000')
   assert.equal(parseTime('2001-09-09 09:46:40'), 1e12)
+})
+
+test('an end time includes the whole of its last unit', () => {
+  const ends = ['2001-09-09T01:46Z', '2001-09-09T01:46:40Z', '2001-09-09T01:46:40.000Z', `${1e12}`]
+  assert.deepEqual(
+    ends.map((text) => parseEndTime(text) - 1e12),
+    [19_999, 999, 0, 0],
+  )
 })

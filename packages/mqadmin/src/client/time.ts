@@ -26,6 +26,13 @@ export function parseTime(text: string): number {
   throw new UsageError(`'${text}' is not a time: use ${SPELLINGS}`)
 }
 
+/** For the last time of a range: one without milliseconds includes its whole second or minute. */
+export function parseEndTime(text: string): number {
+  const parts = CALENDAR.exec(text) ?? COMPACT.exec(text)
+  const isExact = parts === null || parts[7] !== undefined
+  return parseTime(text) + (isExact ? 0 : parts[6] === undefined ? 59_999 : 999)
+}
+
 /**
  * The time as `yyyy-MM-dd HH:mm:ss.SSS`, in local time. Undefined for 0 and less, which mean
  * "never".

@@ -32,6 +32,7 @@ export interface LetterFilter {
   readonly key?: string
   readonly msgId?: string
   readonly contains?: string
+  readonly ignoreCase?: boolean
   readonly beginTimestamp?: number
   readonly endTimestamp?: number
 }
@@ -152,12 +153,13 @@ export function matches(letter: DeadLetter, filter: LetterFilter): boolean {
   const { topic, tag, key, msgId, contains } = filter
   const { beginTimestamp = 0, endTimestamp = Number.POSITIVE_INFINITY } = filter
   const ids = [letter.messageId, letter.offsetMessageId, letter.properties.ORIGIN_MESSAGE_ID]
+  const fold = (text = ''): string => (filter.ignoreCase ? text.toLowerCase() : text)
   return (
-    (topic === undefined || letter.originTopic === topic) &&
-    (tag === undefined || letter.tags === tag) &&
-    (key === undefined || (letter.keys ?? '').split(' ').includes(key)) &&
+    (topic === undefined || fold(letter.originTopic) === fold(topic)) &&
+    (tag === undefined || fold(letter.tags) === fold(tag)) &&
+    (key === undefined || fold(letter.keys).split(' ').includes(fold(key))) &&
     (msgId === undefined || ids.includes(msgId)) &&
-    (contains === undefined || (letter.body ?? '').includes(contains)) &&
+    (contains === undefined || fold(letter.body).includes(fold(contains))) &&
     letter.storeTimestamp >= beginTimestamp &&
     letter.storeTimestamp <= endTimestamp
   )

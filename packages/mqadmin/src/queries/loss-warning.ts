@@ -22,15 +22,16 @@ export const LOSS_OPTIONS: readonly OptionSpec[] = [
   { flags: '--dryRun', description: 'only count the unconsumed messages that this would delete' },
 ]
 
-/** Returns the result of a dry run, or undefined if the command continues. */
+/** Returns the result of a dry run, with `counts` in its JSON, or undefined if the command continues. */
 export function announceLosses(
   warnings: readonly string[],
   { dryRun }: LossOptions,
   progress: TextSink | undefined,
+  counts: object = {},
 ): View | undefined {
   if (dryRun === true) {
     const text = warnings.join('\n') || 'this would delete no unconsumed message now'
-    return { json: { changed: false, warnings }, sections: [{ kind: 'text', text }] }
+    return { json: { changed: false, ...counts, warnings }, sections: [{ kind: 'text', text }] }
   }
   for (const warning of warnings) progress?.write(`warning: ${warning}\n`)
   return undefined

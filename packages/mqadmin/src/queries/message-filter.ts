@@ -1,6 +1,6 @@
 /**
  * Selects messages by their content. It runs in the tool, on messages that it has read: brokers
- * cannot filter by key or body, and only the reader can say how many messages were checked.
+ * search only for one key or tag, and only the reader can say how many messages were checked.
  */
 import { UsageError } from '../client/errors.ts'
 import type { MessageFacts } from './messages.ts'

@@ -10,7 +10,10 @@ interface Page {
 }
 
 /** A broker with one topic; for each queue the times at which its messages were stored. */
-function topicOf(queues: readonly (readonly number[])[]): (readonly [number, BrokerHandler])[] {
+function topicOf(
+  queues: readonly (readonly number[])[],
+  reachMs: number | undefined,
+): (readonly [number, BrokerHandler])[] {
   const stats = queues.map((times, queueId) => {
     const key = JSON.stringify({ brokerName: 'b', queueId, topic: 'T' })
     return [key, { minOffset: 0, maxOffset: times.length, lastUpdateTimestamp: times.at(-1) ?? 0 }]
@@ -18,14 +21,32 @@ function topicOf(queues: readonly (readonly number[])[]): (readonly [number, Bro
   const message = (queueId: number, queueOffset: number): Buffer => {
     const host = encodeHost('127.0.0.1', 1)
     const init = { topic: 'T', body: `${queueId}-${queueOffset}`, bornHost: host, storeHost: host }
-    const parts = messageParts({ ...init, queueId })
+    const parts = messageParts({
+      ...init,
+      queueId,
+      properties: new Map([['TAGS', `${queueOffset % 3}`]]),
+    })
     parts.queueOffset = queueOffset
     parts.storeTimestampMs = queues[queueId]![queueOffset]!
     const bytes = Buffer.alloc(messageSize(parts))
     encodeMessage(bytes, 0, parts)
     return bytes
   }
+  // Its query by tag reaches back to `reachMs`. Without that, it has no pages, like Apache's.
+  const query: BrokerHandler = ({ ext }) => {
+    if (reachMs === undefined) return { code: 22 }
+    const found = queues
+      .flatMap((times, queueId) => times.map((ms, offset) => ({ ms, queueId, offset })))
+      .filter(
+        ({ ms, offset }) =>
+          ms >= reachMs && ms <= Number(ext.endTimestamp) && `${offset % 3}` === ext.key,
+      )
+    const body = Buffer.concat(found.map(({ queueId, offset }) => message(queueId, offset)))
+    const rest = { nextBelowOffset: '0', isCut: 'true', searchedToTimestamp: `${reachMs}` }
+    return { code: 0, ext: rest, body }
+  }
   return [
+    [12, query],
     [
       202,
       () => ({
@@ -55,10 +76,10 @@ function topicOf(queues: readonly (readonly number[])[]): (readonly [number, Bro
   ]
 }
 
-async function readerOf(t: TestContext, queues: readonly (readonly number[])[]) {
+async function readerOf(t: TestContext, queues: readonly (readonly number[])[], reachMs?: number) {
   const cluster = await FakeCluster.start()
   t.after(() => cluster.close())
-  await cluster.addBroker('b', 0, ['T'], topicOf(queues))
+  await cluster.addBroker('b', 0, ['T'], topicOf(queues, reachMs))
   const page = async (...argv: string[]): Promise<Page> =>
     (await cluster.json('queryMsgByTime', '-t', 'T', ...argv)) as Page
   const all = async (size: number, ...argv: string[]): Promise<string[]> => {
@@ -114,8 +135,17 @@ test('a filter finds each match once, on pages of any size', async (t) => {
 
 test('a page with a filter ends after a bounded scan, and the next one continues', async (t) => {
   const { page } = await readerOf(t, [Array.from({ length: 10_100 }, (_, at) => 1 + (at >> 3))])
-  const first = await page('--text', '0-99', '--tag', 'none')
+  const first = await page('--text', '0-99', '--property', 'none')
   assert.deepEqual(first, { messages: [], scannedCount: 10_000, next: { endMs: 13, skip: 4 } })
   const { messages, ...rest } = await page('--text', '0-99', '-e', '13', '--skip', '4')
   assert.deepEqual([messages.map(({ body }) => body), rest], [['0-99'], { scannedCount: 100 }])
+})
+
+test('where a broker cannot search for a tag, the scan continues without a gap', async (t) => {
+  const busy = Array.from({ length: 40 }, (_, at) => 1_000 + Math.floor(at / 7))
+  for (const reachMs of [undefined, 1_003]) {
+    const { all } = await readerOf(t, [busy, busy.slice(5)], reachMs)
+    const expected = (await all(200)).filter((body) => Number(body.slice(2)) % 3 === 1)
+    for (const size of [1, 4, 200]) assert.deepEqual(await all(size, '--tag', '1'), expected)
+  }
 })

@@ -1,17 +1,19 @@
 /**
- * Merges the queues of a topic into pages of messages, newest first. Invariant: no message is
- * skipped or repeated between two pages, however many were stored in the same millisecond. A page
- * with a filter ends after a bounded scan, even if it is empty.
+ * Merges the queues of a topic, or its brokers' matches of a key or tag, into pages of messages,
+ * newest first. Invariant: no message is skipped or repeated between two pages, however many were
+ * stored in the same millisecond, and whichever way each page is found. A page with a filter ends
+ * after a bounded search, even if it is empty.
  */
 
 import { pushAll } from '@ringledger/base'
 import { asJsonObject, RequestCode } from '@ringledger/protocol'
 import type { Admin } from '../client/admin.ts'
 import { inParallel } from '../client/parallel.ts'
-import type { MessageFilter } from './message-filter.ts'
+import { type MessageFilter, messageFilter } from './message-filter.ts'
 import type { MessageFacts } from './messages.ts'
 import { MESSAGES_PER_PULL, pull, type ReadableQueue } from './pulls.ts'
 import { respondingAddress, routeOf } from './queries.ts'
+import { QUERY_LIMIT, type QueryFields, QueryPages } from './query-pages.ts'
 import { queueEntries } from './queue-keys.ts'
 
 const MAX_CONCURRENT_REQUESTS = 16
@@ -23,7 +25,7 @@ const MAX_SCANNED_BYTES = 64 * 1024 * 1024
 export interface Span {
   readonly beginMs: number
   readonly endMs: number
-  /** The number of messages stored at `endMs` that earlier pages have scanned. */
+  /** The number of messages with the key or tag, stored at `endMs`, that earlier pages covered. */
   readonly skip: number
 }
 
@@ -33,6 +35,25 @@ export interface MessagePage {
   readonly next: Pick<Span, 'endMs' | 'skip'> | undefined
   /** The messages that the page covers, whether or not they match. */
   readonly scannedCount: number
+  /** Why messages may be missing. */
+  readonly warnings?: readonly string[]
+}
+
+export interface Selection {
+  /** The part of the filter that brokers can search for. */
+  readonly key?: string | undefined
+  readonly tag?: string | undefined
+  readonly filter?: MessageFilter | undefined
+}
+
+/** Messages by descending store time; those of one millisecond by queue id, then descending offset. */
+interface Tail {
+  /** An upper bound on the store time of the remaining messages; 0 if there are none. */
+  readonly latestMs: number
+  readonly isLoaded: boolean
+  /** After it, the tail is loaded, has ended, or cannot continue. */
+  load(): Promise<void>
+  take(): MessageFacts | undefined
 }
 
 export async function newestMessages(
@@ -40,51 +61,157 @@ export async function newestMessages(
   topic: string,
   span: Span,
   count: number,
-  filter?: MessageFilter,
+  { key, tag, filter }: Selection = {},
 ): Promise<MessagePage> {
-  const queues = await queueTails(admin, topic, span)
-  // These queues usually fill the whole page.
-  const latest = queues.toSorted((left, right) => right.latestMs - left.latestMs)
-  await inParallel(latest.slice(0, MAX_CONCURRENT_REQUESTS), MAX_CONCURRENT_REQUESTS, (queue) =>
-    queue.load(),
+  const queues = await storedQueues(admin, topic)
+  const word = key?.split(' ').find(Boolean)
+  const isCounted = messageFilter(word ? { key } : { tag }) ?? (() => true)
+  const wanted = { span, count, isCounted, filter }
+  if (word || tag) {
+    const fields = { topic, key: word ?? tag, indexType: word ? 'K' : 'T' }
+    const tails = Array.from(
+      Map.groupBy(queues, ({ place }) => place.address),
+      ([address, own]) => {
+        const minOffsets = new Map(own.map(({ place, stats }) => [place.queueId, stats.minOffset]))
+        return new MatchTail(admin, address, fields, span, minOffsets)
+      },
+    )
+    const page = await pageOf(tails, wanted)
+    const warnings = tails.flatMap(({ remarks }) => [...remarks])
+    // Otherwise a broker cannot search that far back, or cannot page.
+    const hasProgress = page.next?.endMs !== span.endMs || page.next.skip !== span.skip
+    if (hasProgress) return { ...page, ...(warnings.length > 0 && { warnings }) }
+  }
+  const tails = await inParallel(queues, MAX_CONCURRENT_REQUESTS, async ({ place, stats }) => {
+    const maxOffset = await endOffset(admin, place, stats, span.endMs)
+    return new QueueTail(admin, place, { ...stats, maxOffset }, span)
+  })
+  return await pageOf(tails, wanted)
+}
+
+interface Wanted {
+  readonly span: Span
+  readonly count: number
+  /** Whether a message counts for `skip`. */
+  readonly isCounted: MessageFilter
+  readonly filter: MessageFilter | undefined
+}
+
+async function pageOf(
+  tails: readonly Tail[],
+  { span, count, isCounted, filter }: Wanted,
+): Promise<MessagePage> {
+  // These usually fill the whole page.
+  const latest = tails.toSorted((left, right) => right.latestMs - left.latestMs)
+  await inParallel(latest.slice(0, MAX_CONCURRENT_REQUESTS), MAX_CONCURRENT_REQUESTS, (tail) =>
+    tail.load(),
   )
   const messages: MessageFacts[] = []
-  const next = { endMs: span.endMs, skip: span.skip }
+  let next = { endMs: span.endMs, skip: span.skip }
   let left = span.skip
   let [scannedCount, scannedBytes] = [0, 0]
   for (;;) {
-    const message = await takeNewest(queues)
-    if (message === undefined) return { messages, next: undefined, scannedCount }
+    const tail = await newestOf(tails)
+    if (tail === undefined) return { messages, next: undefined, scannedCount }
+    if (tail.latestMs < next.endMs && !tail.isLoaded) next = { endMs: tail.latestMs, skip: 0 }
+    const message = tail.take()
+    if (message === undefined) return { messages, next, scannedCount }
     const { storeTimestamp, bodyBytes, storedBytes } = message
+    const step = isCounted(message) ? 1 : 0
     if (storeTimestamp === span.endMs && left > 0) {
-      left -= 1
+      left -= step
       continue
     }
-    const isSpent = scannedCount >= MAX_SCANNED || scannedBytes >= MAX_SCANNED_BYTES
+    const hasProgress = next.endMs < span.endMs || next.skip > span.skip
+    const isSpent =
+      hasProgress && (scannedCount >= MAX_SCANNED || scannedBytes >= MAX_SCANNED_BYTES)
     if (messages.length >= count || (filter && isSpent)) return { messages, next, scannedCount }
     if (filter?.(message) ?? true) messages.push(message)
     scannedCount += 1
     scannedBytes += Math.max(bodyBytes, storedBytes)
-    next.skip = storeTimestamp === next.endMs ? next.skip + 1 : 1
-    next.endMs = storeTimestamp
+    next = { endMs: storeTimestamp, skip: step + (storeTimestamp === next.endMs ? next.skip : 0) }
   }
 }
 
 /**
- * Loads a queue only when it may hold the newest message. Ties go to the first queue, on every
- * page.
+ * Loads a tail only when it may hold the newest message. Ties go to the first one, on every page.
+ * The result is not loaded if it cannot continue.
  */
-async function takeNewest(queues: readonly QueueTail[]): Promise<MessageFacts | undefined> {
-  for (;;) {
-    let first: QueueTail | undefined
-    for (const queue of queues) if (queue.latestMs > (first?.latestMs ?? 0)) first = queue
-    if (first === undefined || first.isLoaded) return first?.take()
+async function newestOf(tails: readonly Tail[]): Promise<Tail | undefined> {
+  for (let loaded: Tail | undefined; ;) {
+    let first: Tail | undefined
+    for (const tail of tails) if (tail.latestMs > (first?.latestMs ?? 0)) first = tail
+    if (first === undefined || first.isLoaded || first === loaded) return first
+    loaded = first
     await first.load()
   }
 }
 
+/** The messages that one broker group finds by a key or a tag. */
+class MatchTail implements Tail {
+  readonly #pages: QueryPages
+  readonly #minOffsets: ReadonlyMap<number, number>
+  /** Of whole milliseconds, the newest last. */
+  #loaded: MessageFacts[] = []
+  /** Of the millisecond that the next response may continue. */
+  #open: MessageFacts[] = []
+  #searchedToMs: number
+
+  constructor(
+    admin: Admin,
+    address: string,
+    fields: QueryFields,
+    { beginMs, endMs }: Span,
+    minOffsets: ReadonlyMap<number, number>,
+  ) {
+    const range = { maxNum: QUERY_LIMIT, beginTimestamp: beginMs, endTimestamp: endMs }
+    this.#pages = new QueryPages(admin, address, { ...fields, ...range })
+    this.#minOffsets = minOffsets
+    this.#searchedToMs = endMs
+  }
+
+  get remarks(): ReadonlySet<string> {
+    return this.#pages.remarks
+  }
+
+  get isLoaded(): boolean {
+    return this.#loaded.length > 0
+  }
+
+  get latestMs(): number {
+    return this.#loaded.at(-1)?.storeTimestamp ?? this.#searchedToMs
+  }
+
+  take(): MessageFacts | undefined {
+    return this.#loaded.pop()
+  }
+
+  async load(): Promise<void> {
+    const pages = this.#pages
+    while (!this.isLoaded && pages.rest === 'more') {
+      const found = await pages.next()
+      const rest: string = pages.rest
+      if (rest === 'unpaged') return
+      this.#searchedToMs = rest === 'none' ? 0 : Math.min(this.#searchedToMs, pages.searchedToMs)
+      // The key index still has the messages that a purge has removed.
+      const all = [...this.#open, ...found].filter(({ queueId, queueOffset }) => {
+        return queueOffset >= (this.#minOffsets.get(queueId) ?? Number.POSITIVE_INFINITY)
+      })
+      this.#open = all.filter(({ storeTimestamp }) => storeTimestamp <= this.#searchedToMs)
+      this.#loaded = all
+        .filter(({ storeTimestamp }) => storeTimestamp > this.#searchedToMs)
+        .sort(
+          (a, b) =>
+            a.storeTimestamp - b.storeTimestamp ||
+            b.queueId - a.queueId ||
+            a.queueOffset - b.queueOffset,
+        )
+    }
+  }
+}
+
 /** A cursor that reads one queue backwards. */
-class QueueTail {
+class QueueTail implements Tail {
   readonly #admin: Admin
   readonly #place: ReadableQueue
   readonly #firstOffset: number
@@ -93,7 +220,6 @@ class QueueTail {
   #end: number
   /** The newest last. */
   #loaded: MessageFacts[] = []
-  /** An upper bound on the store time of the remaining messages; 0 if there are none. */
   latestMs: number
 
   constructor(admin: Admin, place: ReadableQueue, stats: QueueStats, span: Span) {
@@ -163,9 +289,15 @@ interface QueueStats {
   readonly lastMs: number
 }
 
-async function queueTails(admin: Admin, topic: string, span: Span): Promise<QueueTail[]> {
+interface StoredQueue {
+  readonly place: ReadableQueue
+  readonly stats: QueueStats
+}
+
+/** The queues that have messages. */
+async function storedQueues(admin: Admin, topic: string): Promise<StoredQueue[]> {
   const { brokers } = await routeOf(admin, topic)
-  const found: { place: ReadableQueue; stats: QueueStats }[] = []
+  const found: StoredQueue[] = []
   for (const broker of brokers) {
     const address = respondingAddress(broker)
     if (address === undefined) continue
@@ -180,10 +312,7 @@ async function queueTails(admin: Admin, topic: string, span: Span): Promise<Queu
         found.push({ place: { topic, address, queueId }, stats })
     }
   }
-  return await inParallel(found, MAX_CONCURRENT_REQUESTS, async ({ place, stats }) => {
-    const maxOffset = await endOffset(admin, place, stats, span.endMs)
-    return new QueueTail(admin, place, { ...stats, maxOffset }, span)
-  })
+  return found
 }
 
 /** The offset after the last message that was stored at `endMs` or earlier. */

@@ -1,23 +1,21 @@
 /** Finds messages by key on every broker group of a topic, also those that have not reached it. */
 
 import { pushAll } from '@ringledger/base'
-import { RequestCode, ResponseCode, SystemTopic } from '@ringledger/protocol'
+import { RequestCode, SystemTopic } from '@ringledger/protocol'
 import type { Admin } from '../client/admin.ts'
-import { isUnsupported, RejectedError } from '../client/errors.ts'
+import { AdminError, isUnsupported, RejectedError } from '../client/errors.ts'
 import { type MessageFacts, readMessages } from '../queries/messages.ts'
 import { respondingAddresses, routeOf } from '../queries/queries.ts'
+import { QUERY_LIMIT, type QueryFields, QueryPages } from '../queries/query-pages.ts'
 
 /** Java's Long.MAX_VALUE, which means "no end". */
 export const NO_END = 9_223_372_036_854_775_807n
 
 export const UNIQUE_KEY_LIMIT = 32
-/** A broker searches a topic's history for up to 15 s. */
-const QUERY_TIMEOUT_MS = 18_000
 
 export type Hold = 'TIMER' | 'DELAY' | 'TRANSACTION'
 /** With `heldAs`, the message is not in its topic: it is pending, or was recalled or rolled back. */
 export type FoundMessage = MessageFacts & { readonly heldAs?: Hold | undefined }
-type QueryFields = Record<string, string | number | bigint | boolean | undefined>
 
 const HOLDS: Readonly<Record<string, Hold>> = {
   [SystemTopic.TIMER]: 'TIMER',
@@ -30,7 +28,10 @@ export function holdOf({ topic }: MessageFacts): Hold | undefined {
   return Object.hasOwn(HOLDS, topic) ? HOLDS[topic] : undefined
 }
 
-/** The messages in the topic itself. `remarks` gets the reasons why there may be more. */
+/**
+ * The messages in the topic itself, up to `maxNum` of each broker group. `remarks` gets the reasons
+ * why there may be more.
+ */
 export async function query(
   admin: Admin,
   topic: string,
@@ -38,16 +39,20 @@ export async function query(
   remarks: string[] = [],
 ): Promise<MessageFacts[]> {
   const messages: MessageFacts[] = []
+  const maxNum = Number(fields.maxNum)
   for (const address of respondingAddresses((await routeOf(admin, topic)).brokers)) {
-    const response = await admin.invokeBroker(address, {
-      code: RequestCode.QUERY_MESSAGE,
-      ext: { topic, ...fields },
-      accept: [ResponseCode.QUERY_NOT_FOUND],
-      timeoutMs: QUERY_TIMEOUT_MS,
-    })
-    if (response.code !== ResponseCode.SUCCESS) continue
-    pushAll(messages, readMessages(response.body))
-    if (response.remark) remarks.push(`${address}: ${response.remark}`)
+    const pages = new QueryPages(admin, address, { topic, ...fields })
+    const own: MessageFacts[] = []
+    // One more than wanted shows whether there are more.
+    while (pages.rest === 'more' && own.length <= maxNum) pushAll(own, await pages.next())
+    const [loss] = pages.remarks
+    // An empty result would say that there is no such message.
+    if (own.length === 0 && loss !== undefined) throw new AdminError(loss)
+    pushAll(messages, own.slice(0, maxNum))
+    pushAll(remarks, [...pages.remarks])
+    const isFull = pages.rest === 'unpaged' && own.length >= Math.min(maxNum, QUERY_LIMIT)
+    if (own.length > maxNum) remarks.push(`${address} has more than these ${maxNum} messages`)
+    else if (isFull || pages.rest === 'cut') remarks.push(`${address} may have older messages too`)
   }
   return messages
 }
@@ -59,29 +64,55 @@ export async function queryWithHeld(
   fields: QueryFields,
   remarks: string[] = [],
 ): Promise<FoundMessage[]> {
-  const held: MessageFacts[] = []
   // These come first, so that a message is found if it is delivered in between.
+  const held = await heldCopies(admin, topic, fields, remarks)
+  const found = await query(admin, topic, fields, remarks)
+  return [...found, ...(await undelivered(admin, topic, held, found))]
+}
+
+/** The timer, delayed and half messages with a key, whatever their outcome. */
+export async function heldCopies(
+  admin: Admin,
+  topic: string,
+  fields: QueryFields,
+  remarks: string[],
+): Promise<MessageFacts[]> {
+  const held: MessageFacts[] = []
   for (const address of respondingAddresses((await routeOf(admin, topic)).brokers)) {
     try {
       const request = { code: RequestCode.QUERY_HELD_MESSAGES, ext: { topic, ...fields } }
-      pushAll(held, readMessages((await admin.invokeBroker(address, request)).body))
+      const own = readMessages((await admin.invokeBroker(address, request)).body)
+      pushAll(held, own)
+      if (own.length < Math.min(Number(fields.maxNum), QUERY_LIMIT)) continue
+      const newest = `the newest ${own.length} timer, delayed and half messages`
+      remarks.push(`${address} has searched only ${newest} for those that are undelivered`)
     } catch (error) {
       // A consumer may search its topic, but needs more to see what is not delivered.
       const isDenied = error instanceof RejectedError && error.isAccessDenied
       if (!isDenied && !isUnsupported(error)) throw error
     }
   }
-  const found: FoundMessage[] = await query(admin, topic, fields, remarks)
+  return held
+}
+
+/** Those of `held` of which neither `found` nor the rest of the topic has a copy. */
+export async function undelivered(
+  admin: Admin,
+  topic: string,
+  held: readonly MessageFacts[],
+  found: readonly MessageFacts[],
+): Promise<FoundMessage[]> {
   const seen = [...found]
+  const left: FoundMessage[] = []
   for (const message of held) {
     if (seen.some((other) => isSameMessage(other, message))) continue
     seen.push(message)
     // Its delivered copy may lie beyond the time range or the maximum number of results.
     const copies = await query(admin, topic, byUniqueKey(message.messageId))
     if (copies.some((copy) => isSameMessage(copy, message))) continue
-    found.push({ ...message, heldAs: holdOf(message) })
+    left.push({ ...message, heldAs: holdOf(message) })
   }
-  return found
+  return left
 }
 
 export function byUniqueKey(key: string): QueryFields {

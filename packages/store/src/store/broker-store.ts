@@ -22,7 +22,7 @@ import type { DispatchListener } from './dispatch/dispatch-listener.ts'
 import { Dispatcher } from './dispatch/dispatcher.ts'
 import { StateKeeper } from './dispatch/state-keeper.ts'
 import { DEFAULT_INTERVALS, WriteBack } from './dispatch/write-back.ts'
-import { KeyIndex } from './index/key-index.ts'
+import { KeyIndex, type KeyPage } from './index/key-index.ts'
 import { LocalSeenKeys, type SeenKeys } from './index/seen-keys.ts'
 import { findLegacyPart } from './legacy/legacy-store.ts'
 import { CorruptLogError, orWhenCorrupt, watchedFiles } from './log/log-files.ts'
@@ -356,8 +356,9 @@ export class BrokerStore {
     maxCount: number,
     beginMs = 0,
     endMs: number = Number.MAX_SAFE_INTEGER,
+    page?: KeyPage,
   ): IndexedMessage[] {
-    const offsets = this.index.query(topic, key, maxCount, beginMs, endMs)
+    const offsets = this.index.query(topic, key, maxCount, beginMs, endMs, page)
     const current = offsets.filter(
       (offset) => offset >= this.keysFromPosition && !this.state.deletions.covers(topic, offset),
     )

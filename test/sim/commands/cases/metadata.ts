@@ -138,7 +138,7 @@ export const CASES: readonly CommandCase[] = [
   { line: 'deleteUser -c C -u guest', given: [USER, ACL], effects: [row('users', 'guest', NONE)] },
   { line: ACL, given: [USER], effects: [row('acls', 'User:guest', /News/)] },
   {
-    line: 'updateAcl -c C -s User:guest -r Topic:News -a Pub -d Deny',
+    line: 'updateAcl -c C -s User:guest -r Topic:News -a Pub -d Deny --mustExist',
     given: [USER, ACL],
     effects: [row('acls', 'User:guest', /Deny/)],
   },

@@ -12,7 +12,7 @@ import {
   parseResource,
   policiesOf,
 } from '@ringledger/acl'
-import { jsonBody, parseJsonBody, RequestCode } from '@ringledger/protocol'
+import { extBool, jsonBody, parseJsonBody, RequestCode } from '@ringledger/protocol'
 import { type AclRow, isObject, subjectOf, usernameOf } from '@ringledger/store/state'
 import { respondWhenApplied } from '../common/context/change-responses.ts'
 import type { Handler, Needs } from '../common/context/context.ts'
@@ -47,7 +47,13 @@ const handleChange: Handler<'respond' | 'changes' | 'guard' | 'log' | 'settings'
   const body = parseJsonBody(request.body)
   const given = parsed(() => parsePolicies(isObject(body) ? body.policies : undefined))
   const known = context.changes.latest.acls.get(subject)
-  const policies = policiesOf([...entriesOf(known?.policies), ...given])
+  const entries = entriesOf(known?.policies)
+  if (extBool(request.ext, 'mustExist', false)) {
+    const keys = new Set(entries.map(keyOf))
+    const missing = given.find((entry) => !keys.has(keyOf(entry)))
+    if (missing) throw rejected(`the entry of ${subject} for ${missing.resource} does not exist`)
+  }
+  const policies = policiesOf([...entries, ...given])
   if (policies.some(({ entries }) => entries.length > MAX_ENTRIES)) {
     throw rejected(`a policy must have at most ${MAX_ENTRIES} entries; replace names by prefixes`)
   }

@@ -21,13 +21,19 @@ import { changeBrokers } from '../../client/change.ts'
 import { type AdminCommand, ON_BROKERS, type OptionSpec, oneOf } from '../../client/command.ts'
 import { UsageError } from '../../client/errors.ts'
 import { answerOf, factOrDenial } from '../../client/fact.ts'
+import {
+  MUST_EXIST,
+  type Precondition,
+  preconditionFields,
+  targetsUnder,
+} from '../../client/precondition.ts'
 import type { TextSink, View } from '../../client/view.ts'
 import { copyAcls, entriesIn, permissionsAt, usersAt } from '../../queries/access-tables.ts'
 import { aclTable, type StoredEntry, warningLines, warningsAbout } from '../../queries/acl-view.ts'
 import { leadersOf } from '../../queries/queries.ts'
 import { appliedView, copiedView, type OnBrokers, selectedUsers } from './users.ts'
 
-interface PermissionsOptions extends OnBrokers {
+interface PermissionsOptions extends OnBrokers, Precondition {
   readonly subject: string
   readonly resources: string
   readonly actions: string
@@ -73,6 +79,7 @@ const PERMISSIONS: readonly OptionSpec[] = [
     isList: true,
   },
   POLICY_TYPE,
+  MUST_EXIST,
   ...ON_BROKERS,
 ]
 
@@ -161,12 +168,19 @@ function change(name: string, summary: string, code: number): AdminCommand<Permi
     example: `${name} -c RaftCluster -s User:shop -r Topic:orders -a Pub,Sub -d Allow`,
     async run(admin, options, progress) {
       const typed = typedEntries(options)
-      const brokers = await leadersOf(admin, options)
-      const before = await aclsOf(admin, brokers, options.subject)
+      const leaders = await leadersOf(admin, options)
+      const before = await aclsOf(admin, leaders, options.subject)
+      const all = leaders.map((address) => {
+        // A broker that does not show its entries decides alone.
+        const keys = new Set((before.get(address) ?? typed).map(keyOf))
+        return { address, current: typed.every((one) => keys.has(keyOf(one))) || undefined }
+      })
+      const name = `the entry of ${options.subject} for ${options.resources}`
+      const brokers = (await targetsUnder(options, name, all)).map(({ address }) => address)
       const ext = { subject: options.subject }
       await changeBrokers(admin, brokers, {
         code,
-        ext,
+        ext: { ...ext, ...preconditionFields(options) },
         body: jsonBody({ ...ext, policies: policiesOf(typed) }),
       })
       const after = await aclsOf(admin, brokers, options.subject)

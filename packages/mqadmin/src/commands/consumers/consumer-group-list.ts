@@ -14,7 +14,7 @@ import {
 } from '@ringledger/protocol'
 import type { Admin } from '../../client/admin.ts'
 import { type AdminCommand, OPTION } from '../../client/command.ts'
-import { AdminError } from '../../client/errors.ts'
+import { NotFoundError } from '../../client/errors.ts'
 import { factOrDenial } from '../../client/fact.ts'
 import { settingsSection } from '../../queries/consumer-groups.ts'
 import { allTopics, clusterBrokers, compare, respondingAddress } from '../../queries/queries.ts'
@@ -102,7 +102,7 @@ export const getConsumerConfig: AdminCommand<{ groupName: string }> = {
     }
     if (found.length === 0) {
       const hint = 'list them with: mqadmin groupList   create one with: mqadmin updateSubGroup'
-      throw new AdminError(`no broker has the consumer group ${groupName}`, hint)
+      throw new NotFoundError(`no broker has the consumer group ${groupName}`, hint)
     }
     return {
       json: found,

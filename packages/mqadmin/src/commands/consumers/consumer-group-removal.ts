@@ -17,6 +17,7 @@ import { amount } from '../../client/text.ts'
 import {
   accountsAt,
   countAtEach,
+  countsByGroup,
   type SkippedCounts,
   skippedView,
   totalsOf,
@@ -27,7 +28,7 @@ import {
   LOSS_OPTIONS,
   type LossOptions,
 } from '../../queries/loss-warning.ts'
-import { leadersOf, routesAtEach } from '../../queries/queries.ts'
+import { leadersOf, respondingAddresses, routeOf, routesAtEach } from '../../queries/queries.ts'
 import { type Patience, retryCheck } from '../../scaling/patience.ts'
 import { SAMPLE_INTERVAL_MS } from '../../scaling/progress.ts'
 import { deleteRoutes } from '../topics/topic-change.ts'
@@ -97,10 +98,14 @@ export const deleteSubGroup: AdminCommand<DeleteOptions> = {
         if (obstacle !== undefined) throw obstacle
       })
     }
-    const preview = announceLosses(losses, options, progress)
-    if (preview !== undefined) return preview
     const deadLetters =
       clusterName === undefined ? 0 : await deadLettersOf(admin, targets, groupName)
+    const preview = announceLosses(losses, options, progress, {
+      skipped: skipped.json.skipped,
+      uncounted,
+      deadLetters,
+    })
+    if (preview !== undefined) return preview
     // RocketMQ 4 uses a different field name.
     const ext = { groupName, cleanOffset: removeOffset, removeOffset, ...(force && { force }) }
     const request = { code: RequestCode.DELETE_SUBSCRIPTIONGROUP, ext }
@@ -206,7 +211,7 @@ async function unconsumedOf(
   return { counts: [{ group, messages, isUpperBound }], uncounted }
 }
 
-interface SkipOptions {
+interface SkipOptions extends LossOptions {
   readonly group: string
   readonly topic: string
   readonly cluster?: string
@@ -221,11 +226,29 @@ export const skipAccumulatedMessage: AdminCommand<SkipOptions> = {
     OPTION.topic,
     { flags: '-c, --cluster <cluster>', description: 'on the brokers of this cluster' },
     DROP_RETRIES,
+    ...LOSS_OPTIONS,
     { flags: '-f, --force <flag>', description: 'has no effect', parse: trueOrFalse },
   ],
   example: 'skipAccumulatedMessage -g my_group -t TopicTest',
-  run: (admin, options) =>
-    resetOffsetByTime.run(admin, { ...options, timestamp: END_OF_QUEUE, mustExist: true }),
+  async run(admin, options) {
+    const { group, topic, dryRun, dropRetries } = options
+    if (dryRun !== true)
+      return await resetOffsetByTime.run(admin, {
+        ...options,
+        timestamp: END_OF_QUEUE,
+        mustExist: true,
+      })
+    const addresses = respondingAddresses((await routeOf(admin, topic)).brokers)
+    const { counts, uncounted } = await countsByGroup(
+      admin,
+      addresses,
+      topic,
+      (row) => (dropRetries ? row.waiting : row.backlog) ?? 0,
+    )
+    const skipped = counts.filter((one) => one.group === group)
+    const { warnings = [] } = skippedView(skipped, topic, uncounted, 'this would skip').json
+    return announceLosses(warnings, options, undefined, { skipped, uncounted })!
+  },
 }
 
 /** The timestamp that means the end of the queue. */

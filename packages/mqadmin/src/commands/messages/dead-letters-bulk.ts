@@ -9,7 +9,7 @@ import { IncompleteChangeError } from '../../client/change.ts'
 import { type AdminCommand, count, type OptionSpec, oneOf } from '../../client/command.ts'
 import { AdminError, ExitCode, isTemporary } from '../../client/errors.ts'
 import { amount, numberText } from '../../client/text.ts'
-import { formatTime, parseTime } from '../../client/time.ts'
+import { formatTime, parseEndTime, parseTime } from '../../client/time.ts'
 import { columns, type Section, type TextSink, type View } from '../../client/view.ts'
 import {
   type DeadLetter,
@@ -37,6 +37,7 @@ const SELECTION: readonly OptionSpec[] = [
   { flags: '-k, --key <key>', description: 'only messages with this key' },
   { flags: '-i, --msgId <id>', description: 'only the message with this id' },
   { flags: '--contains <text>', description: 'only messages whose body contains this text' },
+  { flags: '--ignoreCase', description: 'for the topic, the tag, the key and the text' },
   {
     flags: '-b, --beginTimestamp <time>',
     description: 'only messages that became dead letters at or after this time',
@@ -45,7 +46,7 @@ const SELECTION: readonly OptionSpec[] = [
   {
     flags: '-e, --endTimestamp <time>',
     description: 'only messages that became dead letters at or before this time',
-    parse: parseTime,
+    parse: parseEndTime,
   },
   {
     flags: '--ranges <ranges>',

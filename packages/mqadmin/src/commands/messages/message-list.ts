@@ -1,11 +1,15 @@
 /** queryMsgByTime: lists the messages of a topic by store time, newest first, in filtered pages. */
-import { shellWord } from '@ringledger/base'
+import { pushAll, shellWord } from '@ringledger/base'
 import { type AdminCommand, count, OPTION } from '../../client/command.ts'
+import { UsageError } from '../../client/errors.ts'
 import { amount } from '../../client/text.ts'
-import { formatTime, parseTime } from '../../client/time.ts'
+import { formatTime, parseEndTime, parseTime } from '../../client/time.ts'
 import type { Section } from '../../client/view.ts'
 import { messageFilter } from '../../queries/message-filter.ts'
 import { type MessagePage, newestMessages, type Span } from '../../queries/newest-messages.ts'
+import { QUERY_LIMIT } from '../../queries/query-pages.ts'
+import { warningSections } from '../../queries/topic-settings.ts'
+import { heldCopies, undelivered } from '../../timeline/message-search.ts'
 import { messageTable } from './message-query.ts'
 
 interface Options {
@@ -18,6 +22,7 @@ interface Options {
   readonly key?: string
   readonly property?: string
   readonly text?: string
+  readonly undelivered?: boolean
 }
 
 const PAGE_MESSAGES = 50
@@ -35,7 +40,7 @@ export const queryMsgByTime: AdminCommand<Options> = {
     {
       flags: '-e, --endTimestamp <time>',
       description: 'stored at this time or before',
-      parse: parseTime,
+      parse: parseEndTime,
     },
     {
       flags: '-m, --maxNum <count>',
@@ -44,7 +49,7 @@ export const queryMsgByTime: AdminCommand<Options> = {
     },
     {
       flags: '--skip <count>',
-      description: 'for paging: number of messages at the end time that the previous page scanned',
+      description: 'for paging: number of messages at the end time that earlier pages covered',
       parse: count(0),
     },
     { flags: '--tag <tag>', description: 'only messages with this tag' },
@@ -53,6 +58,10 @@ export const queryMsgByTime: AdminCommand<Options> = {
     {
       flags: '--text <text>',
       description: 'only messages with this text in the body, in any case',
+    },
+    {
+      flags: '--undelivered',
+      description: 'with --key: first list its undelivered timer and half messages',
     },
   ],
   example: 'queryMsgByTime -t TopicTest -s 2026-01-31#08:00:00:000',
@@ -64,8 +73,18 @@ export const queryMsgByTime: AdminCommand<Options> = {
       skip: skip ?? 0,
     }
     const filter = messageFilter(options)
-    const page = await newestMessages(admin, topic, span, maxNum, filter)
-    const { messages, next } = page
+    const { key, tag } = options
+    if (options.undelivered && !key) throw new UsageError('--undelivered needs --key')
+    const warnings: string[] = []
+    const range = { beginTimestamp: span.beginMs, endTimestamp: span.endMs, maxNum: QUERY_LIMIT }
+    const held = options.undelivered
+      ? await heldCopies(admin, topic, { key, ...range }, warnings)
+      : []
+    const page = await newestMessages(admin, topic, span, maxNum, { key, tag, filter })
+    const waiting = await undelivered(admin, topic, held.filter(filter ?? Boolean), page.messages)
+    const messages = [...waiting, ...page.messages]
+    pushAll(warnings, page.warnings ?? [])
+    const { next } = page
     const notes = [
       ...(filter ? [scanText(page)] : []),
       ...(next ? [`next page: ${nextCommand(options, next)}`] : []),
@@ -74,10 +93,13 @@ export const queryMsgByTime: AdminCommand<Options> = {
       ? 'no scanned message matches'
       : `${topic} has no message in that time range`
     return {
-      json: filter ? page : { messages, next },
+      json: filter
+        ? { ...page, messages, ...(warnings.length > 0 && { warnings }) }
+        : { messages, next },
       sections: [
         messageTable(messages, empty),
         ...notes.map((text): Section => ({ kind: 'text', text })),
+        ...warningSections(warnings),
       ],
     }
   },

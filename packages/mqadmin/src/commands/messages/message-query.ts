@@ -1,19 +1,28 @@
 /** Finds messages by id or key, and shows their timelines. */
 
 import { shorten } from '@ringledger/base'
-import { PropertyName, parseOffsetMessageId, RequestCode, SystemTopic } from '@ringledger/protocol'
+import {
+  isDlqTopic,
+  isRetryTopic,
+  PropertyName,
+  parseOffsetMessageId,
+  RequestCode,
+  SystemTopic,
+} from '@ringledger/protocol'
 import type { Admin } from '../../client/admin.ts'
 import { type AdminCommand, count, OPTION, oneOf } from '../../client/command.ts'
-import { AdminError, UsageError } from '../../client/errors.ts'
+import { AdminError, NotFoundError, RejectedError, UsageError } from '../../client/errors.ts'
 import { formatTime } from '../../client/time.ts'
 import { columns, type Section } from '../../client/view.ts'
 import { bodyText, type MessageFacts, readMessages } from '../../queries/messages.ts'
 import { findRoute, listedBrokers, respondingAddresses } from '../../queries/queries.ts'
+import { QUERY_LIMIT } from '../../queries/query-pages.ts'
 import { type TimelineOptions, timelineOf } from '../../timeline/merged-timeline.ts'
 import { type TrackedMessage, tracked, trackedSections } from '../../timeline/message-readers.ts'
 import {
   byUniqueKey,
   type FoundMessage,
+  holdOf,
   isSameMessage,
   NO_END,
   query,
@@ -22,7 +31,6 @@ import {
 } from '../../timeline/message-search.ts'
 import { timelineSections } from '../../timeline/timeline-view.ts'
 
-const KEY_LIMIT = 64
 const TIMELINE_LIMIT = 10
 const SHOWN_BODY_LENGTH = 60
 
@@ -38,9 +46,24 @@ export const queryMsgById: AdminCommand<{ msgId: string; topic: string }> = {
   ],
   example: 'queryMsgById -t TopicTest -i 7F000001000078BF0000000000000000',
   async run(admin, { msgId, topic }) {
-    const message = await tracked(admin, await messageById(admin, msgId, topic))
+    const message = await tracked(admin, ofTopic(await messageById(admin, msgId, topic), topic))
     return { json: message, sections: trackedSections(message) }
   },
+}
+
+/** An offset id names a place in the log, which all topics share. @throws NotFoundError */
+function ofTopic(message: MessageFacts, topic: string): MessageFacts {
+  const { topic: stored, properties, offsetMessageId: id } = message
+  // A producer gets the id of a held message, and a consumer that of a retry or a dead letter.
+  const own = (holdOf(message) && properties[PropertyName.REAL_TOPIC]) || stored
+  const isCopy = isRetryTopic(own) || isDlqTopic(own)
+  const origins = isCopy ? [own, properties[PropertyName.RETRY_TOPIC] ?? ''] : []
+  const lightTopics = properties[PropertyName.INNER_MULTI_DISPATCH]?.split(',') ?? []
+  // The name of a POP retry topic ends with that of its topic.
+  const isPopRetry = (name: string): boolean => isRetryTopic(name) && name.endsWith(topic)
+  if ([stored, own, ...origins, ...lightTopics].includes(topic) || origins.some(isPopRetry))
+    return message
+  throw new NotFoundError(`${id} is a message of ${own}, not of ${topic}`)
 }
 
 /** The message with an offset message id. @throws AdminError, UsageError */
@@ -51,7 +74,7 @@ export async function messageById(
 ): Promise<MessageFacts> {
   const { address, port, physicalOffset } = offsetIdParts(msgId)
   const home = address.includes(':') ? `[${address}]:${port}` : `${address}:${port}`
-  let lastError: unknown
+  let lastError: AdminError | undefined
   for (const candidate of await candidateAddresses(admin, home, topic)) {
     try {
       const message = await messageAt(admin, candidate, topic, physicalOffset)
@@ -63,7 +86,10 @@ export async function messageById(
   }
   const message = await onAnyBrokerGroup(admin, msgId, topic)
   if (message !== undefined) return message
-  throw lastError ?? new AdminError(`no message has the id ${msgId}`)
+  const isAbsent = (error: AdminError): boolean =>
+    error instanceof RejectedError && /can not find message/.test(error.reason)
+  if (lastError !== undefined && !isAbsent(lastError)) throw lastError
+  throw new NotFoundError(`no message has the id ${msgId}`, 'retention may have deleted it')
 }
 
 async function messageAt(
@@ -146,7 +172,7 @@ export const queryMsgByKey: AdminCommand<KeyOptions> = {
     },
     {
       flags: '-m, --maxNum <count>',
-      description: `maximum number of messages (default: ${KEY_LIMIT})`,
+      description: `maximum number of messages of each broker group (default: ${QUERY_LIMIT})`,
       parse: count(1),
     },
     {
@@ -163,7 +189,7 @@ export const queryMsgByKey: AdminCommand<KeyOptions> = {
     const search = keyType === 'K' ? queryWithHeld : query
     const fields = {
       key: options.msgKey,
-      maxNum: options.maxNum ?? KEY_LIMIT,
+      maxNum: options.maxNum ?? QUERY_LIMIT,
       beginTimestamp: options.beginTimestamp ?? 0,
       endTimestamp: options.endTimestamp ?? NO_END,
       _UNIQUE_KEY_QUERY: false,
@@ -173,6 +199,7 @@ export const queryMsgByKey: AdminCommand<KeyOptions> = {
     const remarks: string[] = []
     const messages = await search(admin, options.topic, fields, remarks)
     for (const remark of remarks) progress?.write(`warning: ${remark}\n`)
+    if (remarks.length > 0) progress?.write('queryMsgByTime has pages: use its --key or --tag\n')
     const found = messages.filter((message) => {
       if (keyType === 'T') return message.tags === options.msgKey
       return message.keys?.split(' ').includes(options.msgKey)
@@ -210,8 +237,8 @@ export const queryMsgByUniqueKey: AdminCommand<UniqueKeyOptions> = {
     })
     const found = messages.filter(({ properties }) => properties[PropertyName.UNIQ_KEY] === msgId)
     if (found.length === 0) {
-      const hint = 'an id of 32 digits may be an offset id: try queryMsgById'
-      throw new AdminError(`no message of ${topic} has the unique id ${msgId}`, hint)
+      const hint = 'an id of 32 digits may be an offset id: try mqadmin queryMsgById'
+      throw new NotFoundError(`no message of ${topic} has the unique id ${msgId}`, hint)
     }
     const shown: TrackedMessage[] = []
     for (const message of showAll === true ? found : found.slice(0, 1)) {
@@ -277,7 +304,7 @@ async function messagesWith(
   key: string,
   isId: boolean,
 ): Promise<MessageFacts[]> {
-  const fields = { key, maxNum: KEY_LIMIT, beginTimestamp: 0, endTimestamp: NO_END }
+  const fields = { key, maxNum: QUERY_LIMIT, beginTimestamp: 0, endTimestamp: NO_END }
   const found = (await queryWithHeld(admin, topic, fields))
     .filter((message) =>
       isId ? message.messageId === key : message.keys?.split(' ').includes(key),
@@ -287,8 +314,8 @@ async function messagesWith(
     return found.sort((left, right) => right.storeTimestamp - left.storeTimestamp)
   // Both kinds of id can have 32 digits.
   const byOffset = isId && isOffsetId(key) ? await onAnyBrokerGroup(admin, key, topic) : undefined
-  if (byOffset !== undefined) return [byOffset]
-  throw new AdminError(
+  if (byOffset !== undefined) return [ofTopic(byOffset, topic)]
+  throw new NotFoundError(
     `no message of ${topic} has the ${isId ? 'id' : 'key'} ${key}`,
     'it was not stored, or retention has deleted it',
   )

@@ -213,7 +213,8 @@ async function updateOrderList(
 
 export const deleteTopic: AdminCommand<{ topic: string; clusterName: string } & LossOptions> = {
   name: 'deleteTopic',
-  summary: 'Delete a topic from a cluster. Its messages become unreadable, including its history.',
+  summary:
+    'Delete a topic with its messages and history. Only remoting push consumers can still get its retries and dead letters.',
   options: [
     OPTION.topic,
     { flags: '-c, --clusterName <cluster>', description: 'from this cluster', required: true },
@@ -241,7 +242,7 @@ export const deleteTopic: AdminCommand<{ topic: string; clusterName: string } & 
     )) {
       if (section.kind === 'text') losses.push(section.text)
     }
-    const preview = announceLosses(losses, options, progress)
+    const preview = announceLosses(losses, options, progress, { skipped: counts, uncounted })
     if (preview !== undefined) return preview
     await changeBrokers(admin, leaders, {
       code: RequestCode.DELETE_TOPIC_IN_BROKER,

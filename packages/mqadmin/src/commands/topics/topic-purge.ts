@@ -65,9 +65,9 @@ function preview(topic: string, status: unknown, { counts, uncounted }: SkippedC
   const skipped = skippedView(counts, topic, uncounted, 'this would skip')
   const { queues } = status as { queues: { minOffset: number; maxOffset: number }[] }
   const messages = queues.reduce((sum, queue) => sum + queue.maxOffset - queue.minOffset, 0)
-  const text = `${amount(messages, 'message', 'messages')} of ${topic} would be purged; confirm with --yes`
+  const text = `${amount(messages, 'message', 'messages')} of ${topic} would be purged, except those in flight or in retry; confirm with --yes`
   return {
-    json: { topic, messages, changed: false, ...skipped.json },
+    json: { topic, messages, changed: false, ...skipped.json, uncounted },
     sections: [{ kind: 'text', text }, ...skipped.sections],
     exitCode: ExitCode.FAILURE,
   }

@@ -252,3 +252,18 @@ function mixPages(directory: string, copy: string, name: string, kept: readonly 
   }
   writeFileSync(join(directory, name), mixed)
 }
+
+test('a page says when it has given up in a long chain', () => {
+  inDirectory((directory) => {
+    const index = new KeyIndex({ directory, slots: SLOTS, entries: 200_000 })
+    index.recover(NONE, true)
+    const hash = keyIndexHash(keyIndexKey('T', 'hot'))
+    for (let offset = 1; offset <= 100_100; offset++) index.put(hash, offset, START_MS)
+    const pageBelow = (belowOffset: number) => {
+      const page = { belowOffset, isCut: false }
+      return [index.query('T', 'hot', 2, 0, Number.MAX_SAFE_INTEGER, page), page.isCut]
+    }
+    assert.deepEqual(pageBelow(500), [[499, 498], false])
+    assert.deepEqual(pageBelow(50), [[], true])
+  })
+})

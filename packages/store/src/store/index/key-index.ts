@@ -27,6 +27,14 @@ import { hasShape, readHeaderOf, truncateIndexFile } from './index-recovery.ts'
  */
 const MAX_CHAIN_STEPS = 100_000
 
+/** Lets a query continue after the results of an earlier one. */
+export interface KeyPage {
+  /** Only messages below this physical offset. */
+  readonly belowOffset: number
+  /** The query sets it if it has given up in a long chain. */
+  isCut?: boolean
+}
+
 export interface KeyIndexOptions {
   /** `<storePathRootDir>/index` */
   directory: string
@@ -141,8 +149,15 @@ export class KeyIndex {
    * `beginMs` and `endMs`. Times are only exact to the second, and keys may share a hash: the
    * caller must read the messages and compare topic, key and time.
    */
-  query(topic: string, key: string, maxNum: number, beginMs: number, endMs: number): number[] {
-    return this.hashQuery(keyIndexHash(keyIndexKey(topic, key)), maxNum, beginMs, endMs)
+  query(
+    topic: string,
+    key: string,
+    maxNum: number,
+    beginMs: number,
+    endMs: number,
+    page?: KeyPage,
+  ): number[] {
+    return this.hashQuery(keyIndexHash(keyIndexKey(topic, key)), maxNum, beginMs, endMs, page)
   }
 
   /** The same for a key's hash. */
@@ -151,8 +166,18 @@ export class KeyIndex {
     maxNum: number = Number.MAX_SAFE_INTEGER,
     beginMs = 0,
     endMs: number = Number.MAX_SAFE_INTEGER,
+    page?: KeyPage,
   ): number[] {
-    const search = { keyHash, beginMs, endMs, maxNum, found: [], stepsLeft: MAX_CHAIN_STEPS }
+    const belowOffset = page?.belowOffset ?? Number.MAX_SAFE_INTEGER
+    const search = {
+      keyHash,
+      beginMs,
+      endMs,
+      belowOffset,
+      maxNum,
+      found: [],
+      stepsLeft: MAX_CHAIN_STEPS,
+    }
     for (let at = this.#all.length - 1; at >= 0 && search.found.length < maxNum; at--) {
       const file = this.#all[at] as IndexFile
       const { path, header } = file
@@ -162,6 +187,10 @@ export class KeyIndex {
       } else if (mayHold(header, search)) {
         file.search(keyHash, (entry) => take(entry, header, search))
       }
+      // A page has no gap.
+      if (page === undefined || search.stepsLeft > 0) continue
+      page.isCut = true
+      break
     }
     return search.found
   }
@@ -214,12 +243,14 @@ interface Search {
   keyHash: number
   beginMs: number
   endMs: number
+  belowOffset: number
   maxNum: number
   found: number[]
   stepsLeft: number
 }
 
 function mayHold(header: KeyIndexHeader, search: Search): boolean {
+  if (header.beginPhysicalOffset >= search.belowOffset) return false
   return header.endTimestampMs + 1000 > search.beginMs && header.beginTimestampMs <= search.endMs
 }
 
@@ -230,7 +261,10 @@ function take(entry: KeyIndexEntry, header: KeyIndexHeader, search: Search): boo
   const { found } = search
   const storedFromMs = header.beginTimestampMs + entry.timeDifferenceSeconds * 1000
   if (storedFromMs + 1000 <= search.beginMs) return false
-  const isMatch = entry.keyHash === search.keyHash && storedFromMs <= search.endMs
+  const isMatch =
+    entry.keyHash === search.keyHash &&
+    storedFromMs <= search.endMs &&
+    entry.physicalOffset < search.belowOffset
   if (isMatch && !found.includes(entry.physicalOffset)) found.push(entry.physicalOffset)
   return found.length < search.maxNum && --search.stepsLeft > 0
 }

@@ -10,6 +10,7 @@ import {
   type ConsumeQueue,
   type IndexedMessage,
   type KeyIndex,
+  type KeyPage,
   type MessageReader,
   orWhenCorrupt,
   type ReadAhead,
@@ -109,6 +110,7 @@ export interface StoreView {
     maxCount: number,
     beginMs?: number,
     endMs?: number,
+    page?: KeyPage,
   ): IndexedMessage[]
   /** Repairs a corrupt unit of a consume queue from the log; false when that is not possible. */
   repairUnit(topic: string, queueId: number, queueOffset: number): boolean

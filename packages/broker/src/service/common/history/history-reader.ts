@@ -53,6 +53,7 @@ export interface KeyQuery {
   readonly key: string
   readonly beginMs: number
   readonly endMs: number
+  readonly belowPosition?: number
   readonly maxCount: number
   readonly maxBytes: number
 }
@@ -165,7 +166,8 @@ export class HistoryReader implements BrokerService {
   /** The candidates below the local log, the newest first. */
   messagesWithKey(query: KeyQuery): FoundMessages {
     this.requireTables()
-    const { logFirstPosition: belowPosition, state } = this.#store
+    const { logFirstPosition, state } = this.#store
+    const belowPosition = Math.min(logFirstPosition, query.belowPosition ?? logFirstPosition)
     const row = state.history.topics.get(query.topic)
     if (row === undefined || belowPosition <= row.id || this.#isLocal(query.beginMs))
       return { messages: [] }

@@ -138,6 +138,21 @@ test('a query by key joins log and history, and a failure is not an empty result
   assert.equal(query({ key: 'id4', _UNIQUE_KEY_QUERY: true }).code, QUERY_NOT_FOUND)
 })
 
+test('pages by key continue into the history, and those by tag say that they cannot', (t) => {
+  const { ask, timeOf } = archived(t)
+  const all = { topic: 'T', maxNum: 2, beginTimestamp: 0, endTimestamp: timeOf(99) }
+  const found = []
+  for (let belowOffset = 2 ** 50; belowOffset > 0;) {
+    const page = ask(Code.QUERY_MESSAGE, { ...all, key: 'key0', belowOffset })
+    if (page.code === 0) found.push(...numbersIn(page))
+    belowOffset = Number(page.ext.nextBelowOffset)
+  }
+  assert.deepEqual(found, [12, 9, 6, 3, 0])
+  const byTag = { ...all, key: 'none', indexType: 'T', belowOffset: 2 ** 50 }
+  assert.equal(ask(Code.QUERY_MESSAGE, byTag).ext.isCut, 'true')
+  assert.equal(ask(Code.QUERY_MESSAGE, { ...byTag, beginTimestamp: timeOf(11) }).ext.isCut, 'false')
+})
+
 test('a query after an accepted loss gets no failure of an earlier lookup', (t) => {
   const { history, ask, timeOf, positionOf } = archived(t)
   history.archive()
