@@ -62,12 +62,14 @@ describe('three servers, by the page alone', { skip }, () => {
     assert.deepEqual(await readAll(servers[2]), ['message-1'])
   })
 
-  it('requires TLS on every port that other hosts reach, and a signature', async () => {
+  it('requires TLS on every port but that for metrics, and a signature or a token', async () => {
     for (const server of servers) {
       const sockets = await type(server, 'ss -Hltnp | grep -v " 127\\." | grep -v systemd')
       const ports = [...sockets.matchAll(/:(\d+) /g)].map(([, port]) => Number(port))
-      assert.deepEqual(new Set(ports), new Set([9876, 10909, 10911, 40911]))
-      for (const port of ports) {
+      assert.deepEqual(new Set(ports), new Set([5557, 9876, 10909, 10911, 40911]))
+      const scrape = `curl -qsi --noproxy '*' http://${server.address}:5557/metrics`
+      assert.match(await type(server, scrape), /^HTTP\S+ 401 /)
+      for (const port of ports.filter((one) => one !== 5557)) {
         const authority = port === 40911 ? 'peer-ca.pem' : 'ca.pem'
         await type(server, `${SERIAL}\nserial ${server.address} ${port} ${authority}`)
       }
