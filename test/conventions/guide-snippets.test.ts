@@ -5,6 +5,9 @@ import { basename } from 'node:path'
 import { test } from 'node:test'
 import { ROOT } from './sources.ts'
 
+/** Of the pages that do not have exactly the example of their own name. */
+const EXAMPLES = { nodejs: ['nodejs', 'nodejs-shop'], 'nodejs-grpc': ['nodejs'] }
+
 function unindented(text) {
   return `\n${text.replace(/^[ \t]+/gm, '')}`
 }
@@ -20,10 +23,13 @@ function straySnippets(guide, sources) {
 
 for (const page of readdirSync(`${ROOT}/docs/develop`)) {
   test(`the snippets of ${page} are in its example`, () => {
-    const directory = `${ROOT}/examples/clients/${basename(page, '.md').replace('nodejs-grpc', 'nodejs')}`
-    const sources = readdirSync(directory)
-      .filter((name) => /\.(java|js|go|py|php|xml|properties)$/.test(name))
-      .map((name) => readFileSync(`${directory}/${name}`, 'utf8'))
+    const own = basename(page, '.md')
+    const sources = (EXAMPLES[own] ?? [own]).flatMap((example) => {
+      const directory = `${ROOT}/examples/clients/${example}`
+      return readdirSync(directory)
+        .filter((name) => /\.(java|js|ts|go|py|php|xml|properties)$/.test(name))
+        .map((name) => readFileSync(`${directory}/${name}`, 'utf8'))
+    })
     const guide = readFileSync(`${ROOT}/docs/develop/${page}`, 'utf8')
     assert.deepEqual(straySnippets(guide, sources), [])
   })

@@ -19,7 +19,11 @@ export interface Scanned {
 
 export function syntaxTree(text: string) {
   const options = { errorRecovery: true, attachComment: false, createImportExpressions: true }
-  return parse(text, { ...options, sourceType: 'module', plugins: ['typescript'] })
+  return parse(text, {
+    ...options,
+    sourceType: 'module',
+    plugins: ['typescript', 'decorators-legacy'],
+  })
 }
 
 /** `node` and all nodes below it, parents first. */
