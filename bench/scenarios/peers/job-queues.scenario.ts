@@ -18,18 +18,21 @@ const SYSTEMS = [
   { system: 'bullmq', label: 'BullMQ' },
   { system: 'pg-boss', label: 'pg-boss' },
 ] as const
-/** `goal`: the least ratio to the throughput of the better peer. */
+/**
+ * `goal`: the least ratio to the throughput of the better peer. The delay is short beside the
+ * measurement, or producers and worker would take turns, and a run would see only one of them.
+ */
 const LOADS: readonly (Load & { label: string; goal?: number })[] = [
   { name: 'plain256', label: '256 in flight', inFlight: 256, goal: 7.7, kind: 'plain' },
   { name: 'plain16', label: '16 in flight', inFlight: 16, goal: 2 },
   { name: 'plain1', label: '1 in flight', inFlight: 1 },
   {
     name: 'delayed',
-    label: '256, delayed by 1 s',
+    label: '256, delayed by 100 ms',
     inFlight: 256,
-    delayMs: 1_000,
+    delayMs: 100,
     goal: 2,
-    kind: 'delayed by 1 s',
+    kind: 'delayed by 100 ms',
   },
   {
     name: 'failing',

@@ -76,9 +76,11 @@ class Measurement {
     }
     const producers = Promise.all(Array.from({ length: inFlight }, produce))
     await sleep(warmMs + delayMs)
-    const [before, startMs] = [this.#succeeded, performance.now()]
+    const [added, succeeded, startMs] = [this.#added, this.#succeeded, performance.now()]
     await sleep(1_000 * seconds)
-    const perSecond = (1_000 * (this.#succeeded - before)) / (performance.now() - startMs)
+    // A backlog that grows or shrinks would flatter one of the two counts.
+    const jobs = Math.min(this.#added - added, this.#succeeded - succeeded)
+    const perSecond = (1_000 * jobs) / (performance.now() - startMs)
     isOver = true
     await producers
     clearInterval(sampler)
