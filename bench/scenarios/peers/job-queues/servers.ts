@@ -12,7 +12,8 @@ import { HOST } from './queues.ts'
 
 type Use<T> = (port: number, directory: string) => Promise<T>
 
-const QUEUES = 4
+/** The default of a new topic. */
+const QUEUES = 8
 /** Debian keeps the server's programs off the PATH, in a folder for each major version. */
 const POSTGRESQL = '/usr/lib/postgresql'
 /** PostgreSQL does not run as root. */
