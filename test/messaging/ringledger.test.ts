@@ -38,7 +38,10 @@ describe('on RingLedger', { concurrency: true }, () => {
     const topic = (await site.connect(t)).client.topic(group, { valueEncoding: 'json' })
     await topic.send(1)
     const consumer = topic.consume({ group, order: 'key' }, assert.fail)
-    const expected = { code: 'BAD_CONFIG', message: /updateSubGroup -g shop\d+ -o true/ }
+    const expected = {
+      code: 'BAD_CONFIG',
+      message: /group shop\d+ .* declare it with order: 'key'/,
+    }
     await Promise.all([consumer.ready, consumer.closed].map((one) => assert.rejects(one, expected)))
     assert.equal((await take(topic, { group }, 1))[0].attempt, 1)
   })

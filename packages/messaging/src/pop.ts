@@ -6,7 +6,6 @@
 import { randomUUID } from 'node:crypto'
 import { performance } from 'node:perf_hooks'
 import { setImmediate } from 'node:timers'
-import { shellWord } from '@ringledger/base'
 import {
   isDlqTopic,
   isUnknownCaller,
@@ -265,8 +264,7 @@ export class Source {
       throw new MessagingError('BAD_CONFIG', text)
     }
     if (this.#order === undefined || level === this.#order || level === 'queue') return
-    const command = `mqadmin updateSubGroup -g ${shellWord(consumerGroup)} -o true --attributes +order.level=${shellWord(this.#order)}`
-    const text = `the consumer group ${consumerGroup} does not keep the ${this.#order} order on ${this.brokerName}; declare it, or set it with ${command}, and -c for the cluster`
+    const text = `the consumer group ${consumerGroup} does not keep the ${this.#order} order on ${this.brokerName}; declare it with order: '${this.#order}'`
     throw new MessagingError('BAD_CONFIG', text)
   }
 
