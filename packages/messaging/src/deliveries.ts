@@ -1,5 +1,5 @@
 /** The forms in which an application gets a consumer's messages: handlers, and an iterator. */
-import { AsyncLocalStorage } from 'node:async_hooks'
+import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks'
 import { tracingChannel } from 'node:diagnostics_channel'
 import type { Consumer, Delivery, ProcessTrace, Received } from './api.ts'
 import { type Job, PopConsumer } from './consumer.ts'
@@ -38,22 +38,25 @@ export function closedForCaller(closed: Promise<void>): Promise<void> {
   return own ? Promise.race([closed, own.consumer.outlasting(own.jobs)]) : closed
 }
 
-/** Each call gets a copy of the asynchronous context of `consume`, and settles its jobs. */
-function callerOf<Input>(
-  handler: (input: Input) => unknown,
-): (
+type Call<Input, Result> = (
   consumer: PopConsumer,
   jobs: readonly Job[],
   input: Input,
   trace?: ProcessTrace,
-) => Promise<void> {
+) => Result
+
+/** Each call gets a copy of the asynchronous context of `consume`, and settles its jobs. */
+function callerOf<Input>(handler: (input: Input) => unknown): Call<Input, Promise<void>> {
   check(typeof handler === 'function', 'a consumer needs options and a handler')
-  const inFirstContext = AsyncLocalStorage.snapshot()
-  const traced = (input: Input, trace?: ProcessTrace): unknown =>
-    trace ? PROCESS.tracePromise(async () => handler(input), trace) : handler(input)
+  const first = new AsyncResource('ringledger.messaging.consume')
+  const enter: Call<Input, unknown> = (consumer, jobs, input, trace) => {
+    // The scope restores the context, so `run` would copy it once more for nothing.
+    caller.enterWith({ consumer, jobs })
+    return trace ? PROCESS.tracePromise(async () => handler(input), trace) : handler(input)
+  }
   return async (consumer, jobs, input, trace) => {
     try {
-      await inFirstContext(() => caller.run({ consumer, jobs }, traced, input, trace))
+      await first.runInAsyncScope(enter, undefined, consumer, jobs, input, trace)
     } catch (error) {
       for (const job of jobs) consumer.failWith(job, error)
       return
