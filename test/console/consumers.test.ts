@@ -158,12 +158,14 @@ async function unblock(name, delivered, countOf) {
   assert.deepEqual(await letterBodies(name), [POISON])
 }
 
-async function remove(name, delivered) {
+async function remove(name, delivered, countOf) {
   await press('Delete')
   await press('Delete', dialog())
   await dialog().getByRole('alert').getByText('cannot be deleted while its consumers run').waitFor()
   await send(name, MARKER)
   await delivered(MARKER)
+  // After a forced deletion, the consumer may get old messages again.
+  assert.equal(countOf(LETTER), 2)
   await dialog().getByLabel('If its consumers run').selectOption('force')
   await press('Delete', dialog())
   await page.getByRole('heading', { name: 'Consumer groups' }).waitFor()
@@ -201,8 +203,7 @@ describe('the console with running consumers', {
       await resend(name, delivered)
       await open(`groups/${name}`)
       await (name === 'remoting' ? rejectUnblock(name) : unblock(name, delivered, countOf))
-      await remove(name, delivered)
-      assert.equal(countOf(LETTER), 2)
+      await remove(name, delivered, countOf)
     })
   }
 })
