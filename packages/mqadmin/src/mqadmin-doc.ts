@@ -12,7 +12,7 @@ const HEAD = `# \`mqadmin\` reference
 
 \`mqadmin\` manages a RingLedger or Apache RocketMQ cluster from the command line. It has the
 command names and option letters of RocketMQ 5.5's \`mqadmin\`, and needs no Java.
-**\`mqadmin COMMAND --help\` describes all options of a command.** \`npm run docs\` generates this
+**\`mqadmin COMMAND --help\` shows a command's options and an example.** \`npm run docs\` generates this
 page from that help.
 
 The exit code is 0 for success, 1 for a failure and 64 for an invalid command line; \`upgrade\` has
@@ -72,8 +72,8 @@ For credentials see [Security](${OPERATE}/security.md#clients).
 `
 
 const COMMANDS_HEAD = `
-| Command | Purpose | Example arguments |
-|---|---|---|
+| Command | Purpose |
+|---|---|
 `
 
 /** By the first command of each, in the order of the help text. */
@@ -103,15 +103,8 @@ const SUBJECTS: ReadonlyMap<string, string> = new Map([
 ])
 
 export function mqadminDoc(): string {
-  let written = ''
-  const sink = { write: (text: string) => (written += text) }
+  const sink = { write: () => {} }
   const program = mqadminProgram({ stdout: sink, stderr: sink }, {}, () => {})
-  /** Commander has no getter for the text that `addHelpText` appends. */
-  const helpOf = (command: Command): string => {
-    written = ''
-    command.outputHelp()
-    return written
-  }
   const all = withSubcommands(program).filter((command) => !(command.name() in replaced))
   const remote = all.filter(connectsToCluster)
   const isCommon = ({ flags }: Option): boolean =>
@@ -122,9 +115,7 @@ export function mqadminDoc(): string {
     const subject = SUBJECTS.get(name)
     const head = subject === undefined ? '' : `\n## ${subject}\n${COMMANDS_HEAD}`
     if (command.commands.length > 0) return head
-    return (
-      head + row([`\`${name}\``, prose(command.description()), exampleIn(helpOf(command), name)])
-    )
+    return head + row([`\`${name}\``, prose(command.description())])
   })
   return [
     HEAD,
@@ -134,13 +125,6 @@ export function mqadminDoc(): string {
     '\n## Unsupported commands\n\nEach of these exits with 1 and prints the alternative.\n\n',
     ...unsupportedItems(),
   ].join('')
-}
-
-/** The arguments of the first example in a command's help. */
-function exampleIn(help: string, name: string): string {
-  const pattern = new RegExp(`^Examples?:\n +\\S+ ${name} (.+)`, 'm')
-  const example = pattern.exec(help.replace(/\\\n +/g, ''))?.[1]
-  return example === undefined ? '' : `\`${example}\``
 }
 
 function unsupportedItems(): string[] {
