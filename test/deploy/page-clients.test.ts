@@ -126,7 +126,7 @@ for (const hosts of ['DNS names', 'addresses']) {
       await operator.boot()
       if (hosts === 'DNS names') await operator.useNames()
       const { desk } = operator
-      const [haproxy] = commandsOf('load-balancer.md', 'HAProxy')
+      const [haproxy] = commandsOf('failover.md', 'HAProxy')
       await operator.followPage(
         (commands) =>
           commands

@@ -10,8 +10,7 @@ import { CLIENT_FOLDER, RELAY_FOLDER, TLS_FOLDER } from './folder.ts'
 import { DEFAULT_DIRECTORY, nameServersOf, type SiteOptions } from './site-settings.ts'
 import { JAVA_TLS_OPTIONS } from './tls-files.ts'
 
-const BALANCER_PAGE = 'docs/operate/load-balancer.md'
-const ALTERNATIVES_PAGE = 'docs/operate/failover-alternatives.md'
+const FAILOVER_PAGE = 'docs/operate/failover.md'
 const RELAY_PAGE = 'docs/operate/relay.md'
 
 function textOf(lines: readonly (string | false | undefined)[]): string {
@@ -30,12 +29,12 @@ export function groupAddressAdvice(servers: readonly string[], options: SiteOpti
     return (
       'Clients need the floating IP: run keepalived with keepalived.conf on every host ' +
       (site === undefined ? '' : `of ${site} `) +
-      `${witness.length === 0 ? '' : "except a witness's "}(${ALTERNATIVES_PAGE}).\n`
+      `${witness.length === 0 ? '' : "except a witness's "}(${FAILOVER_PAGE}).\n`
     )
   }
   if (loadBalancer === undefined) return ''
   return textOf([
-    `Clients need the load balancer: run HAProxy with haproxy.cfg on ${loadBalancer} (${BALANCER_PAGE}).`,
+    `Clients need the load balancer: run HAProxy with haproxy.cfg on ${loadBalancer} (${FAILOVER_PAGE}).`,
     isIP(loadBalancer) === 0 &&
       "Brokers will see its address instead of the clients', since it is a host name.",
     servers.some((host) => isIP(host) === 0) &&
@@ -47,7 +46,7 @@ function relayAdvice(relays: readonly string[], { loadBalancer, tls }: SiteOptio
   const files = tls ? `the subfolder ${RELAY_FOLDER}` : 'a folder with only relay.env'
   const named = [...relays, loadBalancer ?? []].flat().find((host) => isIP(host) === 0)
   return textOf([
-    `Clients need the relay: install ${files} on ${relays.join(', ')} (${ALTERNATIVES_PAGE}).`,
+    `Clients need the relay: install ${files} on ${relays.join(', ')} (${RELAY_PAGE}).`,
     loadBalancer && `Run HAProxy with haproxy.cfg on ${loadBalancer}.`,
     named &&
       `Brokers will see the address of ${named} instead of the clients', since it is a host name.`,
@@ -61,7 +60,7 @@ export function failoverAdvice(
   options: SiteOptions,
 ): string {
   if (servers.length === 1) return 'A single replica has no failover.\n'
-  const head = 'When the leader crashes (docs/operate/failover.md):'
+  const head = `When the leader crashes (${FAILOVER_PAGE}):`
   if (options.relay !== undefined) {
     return textOf([
       head,
@@ -88,7 +87,7 @@ export function failoverAdvice(
     groups.length > 1 && '  Only unkeyed sends move to another broker group at once.',
     '  With --load-balancer, Java 5 and gRPC clients usually pause for 1 to 2 s.',
     ...localRelay,
-    `  For --floating-ip, --relay and --groups 3, see ${ALTERNATIVES_PAGE}.`,
+    `  For --floating-ip, --relay and --groups 3, see ${FAILOVER_PAGE}.`,
   ])
 }
 

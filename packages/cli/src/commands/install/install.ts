@@ -21,11 +21,8 @@ const WAIT_SECONDS = 60
 const PROBE_SECONDS = 10
 const PROBE_PAUSE_MS = 500
 const OTHER_PROGRAMS = [
-  ['haproxy.cfg', 'Clients need HAProxy with haproxy.cfg (docs/operate/load-balancer.md).'],
-  [
-    'keepalived.conf',
-    'Clients need keepalived with keepalived.conf (docs/operate/failover-alternatives.md).',
-  ],
+  ['haproxy.cfg', 'Clients need HAProxy with haproxy.cfg (docs/operate/failover.md).'],
+  ['keepalived.conf', 'Clients need keepalived with keepalived.conf (docs/operate/failover.md).'],
 ] as const
 
 /** Resolves with the exit code, which says whether this host is installed. */
