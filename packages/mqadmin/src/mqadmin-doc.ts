@@ -1,7 +1,6 @@
 /** Generates docs/reference/mqadmin.md from the commands' own help, so that the two always agree. */
-import type { Command, Option } from 'commander'
+import type { Command } from 'commander'
 import { APACHE_COMMANDS } from './apache-output/index.ts'
-import { ON_BROKERS } from './client/command.ts'
 import { replaced } from './commands/replaced.ts'
 import { mqadminProgram } from './main.ts'
 
@@ -19,10 +18,13 @@ The exit code is 0 for success, 1 for a failure and 64 for an invalid command li
 further ones. Scripts should use \`--json\` and exit codes, because texts can change between
 releases. A switch also accepts \`true\` or \`false\`, as Apache's does.
 
+Name the cluster with \`-n\`, \`NAMESRV_ADDR\` or \`--context\`. For credentials see
+[Security](${OPERATE}/security.md#clients).
+
 Some of Apache's commands are [not supported](#unsupported-commands).
 `
 
-const COMMON_HEAD = `
+const GENERAL_RULES = `
 ## Incomplete changes
 
 A command checks the cluster before it changes anything. If a name server or a broker then fails, it
@@ -61,14 +63,6 @@ These differences remain:
   no retry topic.
 - \`updateTopic\` and \`updateSubGroup\` keep the settings that have no option, and print them.
 - Long names are not truncated, and rows may come in another order.
-
-## Common options
-
-Every command that connects to a server has the first five, and many need one of the last two.
-For credentials see [Security](${OPERATE}/security.md#clients).
-
-| Option | Meaning |
-|---|---|
 `
 
 const COMMANDS_HEAD = `
@@ -106,10 +100,6 @@ export function mqadminDoc(): string {
   const sink = { write: () => {} }
   const program = mqadminProgram({ stdout: sink, stderr: sink }, {}, () => {})
   const all = withSubcommands(program).filter((command) => !(command.name() in replaced))
-  const remote = all.filter(connectsToCluster)
-  const isCommon = ({ flags }: Option): boolean =>
-    remote.every(({ options }) => options.some((option) => option.flags === flags))
-  const common = [...(remote[0]?.options ?? []).filter(isCommon), ...ON_BROKERS]
   const lines = all.map((command) => {
     const name = fullName(command)
     const subject = SUBJECTS.get(name)
@@ -119,8 +109,7 @@ export function mqadminDoc(): string {
   })
   return [
     HEAD,
-    COMMON_HEAD,
-    ...common.map(({ flags, description }) => row([`\`${flags}\``, prose(description)])),
+    GENERAL_RULES,
     ...lines,
     '\n## Unsupported commands\n\nEach of these exits with 1 and prints the alternative.\n\n',
     ...unsupportedItems(),
@@ -132,10 +121,6 @@ function unsupportedItems(): string[] {
   return Array.from(byReason, ([reason, entries]) => {
     return `- ${entries.map(([name]) => `\`${name}\``).join(', ')}: ${prose(reason)}\n`
   })
-}
-
-function connectsToCluster({ options }: Command): boolean {
-  return options.some(({ long }) => long === '--context')
 }
 
 function withSubcommands(parent: Command): Command[] {
