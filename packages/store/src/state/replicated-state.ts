@@ -318,7 +318,7 @@ export class ReplicatedState {
       groups: this.#groups.values(),
       offsets: this.#allOffsets(),
       delayOffsets: this.#delayOffsets.entries(),
-      deletions: this.deletions.rows(),
+      deletions: this.deletions,
       growths: this.growths.rows(),
       accessVersion: this.access.version,
       users: this.access.users.values(),

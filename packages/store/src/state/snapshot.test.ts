@@ -97,6 +97,19 @@ test('a snapshot made while the tables change gives the same tables as all recor
   )
 })
 
+test('a snapshot with a topic that was created again meanwhile knows that creation', () => {
+  const log = new Records()
+  for (const topic of ['A', 'B', 'D']) log.write({ kind: 'topic', config: big(topic) })
+  log.write({ kind: 'deleteTopic', topic: 'C' })
+  const position = log.all.length
+  for (const part of snapshotParts({ position, term: 3 }, log.leader.content(), [])) {
+    if (part.part === 0) log.write({ kind: 'topic', config: big('C') })
+    log.write(part)
+  }
+  assert.ok(log.leader.deletions.coversRetry('C', position - 1))
+  assert.deepEqual(tablesOf(taken(log, position)), tablesOf(log.leader))
+})
+
 test('a snapshot names the leader whose barrier was deleted, until a later barrier', () => {
   const log = new Records()
   log.write({ kind: 'barrier', term: 3, nodeId: 'n0', address: '10.0.0.1:10911' })

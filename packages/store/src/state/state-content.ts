@@ -28,7 +28,7 @@ export interface StateContent extends AccessContent {
   groups: Iterable<ConsumerGroupConfig>
   offsets: Iterable<[topic: string, group: string, queueId: number, offset: number]>
   delayOffsets: Iterable<[level: number, offset: number]>
-  deletions?: readonly DeletionRow[]
+  deletions?: Iterable<DeletionRow>
   /** Only in the files: their times differ between replicas. */
   growths?: Iterable<GrowthRow>
   /** The migrated brokers' tables are in the log. */

@@ -250,7 +250,8 @@ export class StateFiles {
       [this.#hasHistory(content) ? APPLIED_WITH_HISTORY : APPLIED]: appliedPosition,
     }
     const progress = { ...applied, term, leaderAddress, snapshotPosition, takenOver }
-    const { openSnapshot, deletions = [] } = content
+    const { openSnapshot } = content
+    const deletions = [...(content.deletions ?? [])]
     const optional = { ...(openSnapshot && { openSnapshot }), ...(deletions[0] && { deletions }) }
     const note = { ...progress, ...optional, ...versions }
     const pieces = yield* piecesOf([opened(note)], point)

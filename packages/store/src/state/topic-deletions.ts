@@ -36,7 +36,8 @@ export class TopicDeletions {
   }
 
   noteCreation(topic: string, position: number): void {
-    if (this.#positions.has(topic)) this.note(CREATED + topic, position)
+    // A replica that replays from a snapshot may already know a later deletion.
+    if ((this.#positions.get(topic) ?? position) < position) this.note(CREATED + topic, position)
   }
 
   note(topic: string, position: number): void {
@@ -56,6 +57,14 @@ export class TopicDeletions {
   /** The oldest first. */
   rows(): DeletionRow[] {
     return [...this.#positions].sort((a, b) => a[1] - b[1])
+  }
+
+  /**
+   * A snapshot reads the rows after its topics. If it has a topic that was created meanwhile, a
+   * replay cannot recognize that creation, so its row must be there too.
+   */
+  [Symbol.iterator](): Iterator<DeletionRow> {
+    return this.rows().values()
   }
 
   clear(): void {
