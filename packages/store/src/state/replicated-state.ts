@@ -529,7 +529,11 @@ function changedGroup(
   if (known === undefined) return config
   const { creation: _, isBroadcasting = known.isBroadcasting, ...changed } = config
   const { creation } = known
-  return { ...changed, ...(isBroadcasting && { isBroadcasting }), ...(creation && { creation }) }
+  return {
+    ...changed,
+    ...(isBroadcasting !== undefined && { isBroadcasting }),
+    ...(creation && { creation }),
+  }
 }
 
 function accessProblem(record: AccessRecord, { users, quotas }: LatestTables): string | undefined {

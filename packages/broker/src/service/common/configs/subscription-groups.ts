@@ -77,7 +77,11 @@ export class SubscriptionGroups {
     const config = this.wouldBe(group)
     const mayExpire = isTransient && this.#dependencies.derived.baselineOf(group) === undefined
     if (config !== undefined)
-      this.#create(mayExpire ? { ...config, isTransient, isBroadcasting: true } : config)
+      this.#create(
+        mayExpire
+          ? { ...config, isTransient, isBroadcasting: true }
+          : { ...config, isBroadcasting: false },
+      )
     else if (groupNameProblem(group) === undefined) this.#noteRejection(group)
     return config
   }

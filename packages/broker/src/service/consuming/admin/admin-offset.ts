@@ -116,7 +116,7 @@ function groupToCreate(
   const isLane = store.state.derived.baselineOf(group) !== undefined
   const mayCreate = extBool(ext, 'createGroup', false) && !isLane
   const config = mayCreate ? subscriptionGroups.wouldBe(group) : undefined
-  if (config !== undefined) return config
+  if (config !== undefined) return { ...config, isBroadcasting: false }
   const remedy = mayCreate ? ', and this broker does not create it: create it first' : ''
   const remark = `Group ${group} does not exist${remedy}`
   throw new RequestError(ResponseCode.SUBSCRIPTION_GROUP_NOT_EXIST, remark)

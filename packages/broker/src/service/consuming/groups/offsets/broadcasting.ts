@@ -32,8 +32,8 @@ export function requireOffsetsOnBroker(
 }
 
 /**
- * Brokers of 0.7.0 and Apache's do not store that a consumer group broadcasts. A clustering one has
- * left offsets, and one that an operator has created since has had no consumer yet.
+ * Brokers of 0.7.0 and Apache's do not store whether a consumer group broadcasts. Only offsets or a
+ * running consumer show that one of theirs does not.
  * @throws RequestError
  */
 export function requireKnownModel(
@@ -42,7 +42,8 @@ export function requireKnownModel(
   topic: string,
 ): void {
   const config = store.state.groups.get(group)
-  if (!config?.consumeBroadcastEnable || config.creation !== undefined) return
+  if (!config?.consumeBroadcastEnable) return
+  if (config.isBroadcasting !== undefined || config.creation !== undefined) return
   let isClustering = offsets.hasAny(topic, group) || consumers.of(group).mode !== undefined
   store.state.forEachTopicOfGroup(group, () => {
     isClustering = true
