@@ -11,8 +11,8 @@ const HEAD = `# \`mqadmin\` reference
 
 \`mqadmin\` manages a RingLedger or Apache RocketMQ cluster from the command line. It has the
 command names and option letters of RocketMQ 5.5's \`mqadmin\`, and needs no Java.
-**\`mqadmin COMMAND --help\` shows a command's options and an example.** \`npm run docs\` generates this
-page from that help.
+**\`mqadmin COMMAND --help\` shows a command's options and an example.** \`npm run docs\`
+generates this page from that help.
 
 The exit code is 0 for success, 1 for a failure and 64 for an invalid command line; \`upgrade\` has
 further ones. Scripts should use \`--json\` and exit codes, because texts can change between
