@@ -27,7 +27,7 @@ const CODES: Readonly<Record<number, MessagingErrorCode>> = {
 export function rejection(server: string, response: RemotingCommand): MessagingError {
   const { code: responseCode, remark = '' } = response
   // Apache's brokers report an unknown attribute as an internal error.
-  if (/^Unsupported key: /.test(remark)) return unsupported('this setting', remark)
+  if (/\bunsupported key: /i.test(remark)) return unsupported('this setting', remark)
   const isTooLarge =
     responseCode === ResponseCode.MESSAGE_ILLEGAL && /bytes|size|length/.test(remark)
   const code = isTooLarge ? 'TOO_LARGE' : (CODES[responseCode] ?? 'UNAVAILABLE')
