@@ -15,6 +15,7 @@ import { Cluster, STEADY_LEADER } from '../harness/cluster.ts'
 import { eventually } from '../harness/eventually.ts'
 import { mqadminAt } from '../harness/mqadmin.ts'
 import { ask } from '../harness/name-server.ts'
+import { scheduleAtRandom } from './scheduled-jobs.ts'
 import { ADMIN, range, Site, USER_SETTINGS } from './site.ts'
 
 const [FROM, COUNT] = (process.env.JOB_SEEDS ?? '1,18').split(',').map(Number)
@@ -88,7 +89,16 @@ async function prepare(t, seed: number, retries: number) {
     const { client } = await site.connect(t, { tls: undefined, credentials })
     return client.topic(group, { valueEncoding: 'json' })
   }
-  return { seed, order, retries, group, topics: [await open(), await open()] }
+  const scheduler = seed % 2 === 0 ? await prepareScheduler(t, `${group}-timers`) : undefined
+  return { seed, order, retries, group, scheduler, topics: [await open(), await open()] }
+}
+
+async function prepareScheduler(t, name: string) {
+  const [credentials] = await Promise.all([site, secondSite].map((one) => one.createOwner(name)))
+  const { client } = await site.connect(t, { tls: undefined, credentials })
+  const topics = { [name]: { queues: 1, deduplicate: true } }
+  await client.declare({ topics, groups: { [name]: {} } })
+  return { client, name }
 }
 
 /** Each of the topic handles sends all jobs, a little ahead of the workers, and some of them twice. */
@@ -112,7 +122,7 @@ async function relay({ group, topics }, keys: string[], random, ended: Set<numbe
 
 /** Workers that are restarted and paused after random calls, until every job has ended. */
 async function run(setup, onCall?: () => void) {
-  const { seed, group, topics } = setup
+  const { seed, group, scheduler, topics } = setup
   const random = seededRandom(seed)
   const keys = range(JOBS).map(() => `key-${randomBetween(random, 0, 5)}`)
   const [calls, ended, allEnded] = [[], new Set(), Promise.withResolvers()]
@@ -160,7 +170,11 @@ async function run(setup, onCall?: () => void) {
   }
   for (const worker of workers) restart(worker, 0)
   await Promise.all(workers.map(({ consumer }) => consumer.ready))
-  await relay(setup, keys, random, ended)
+  const progress = (part: number) =>
+    eventually(async () => ended.size >= part * JOBS || undefined, { what: `the jobs of ${group}` })
+  const schedules =
+    scheduler && scheduleAtRandom({ ...scheduler, seed, hasFaults: !!onCall, progress })
+  await Promise.all([relay(setup, keys, random, ended), schedules])
   await allEnded.promise
   return { ...setup, calls }
 }
