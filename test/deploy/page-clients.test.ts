@@ -1,7 +1,7 @@
 /**
  * docs/operate/three-servers.md with addresses and with DNS names, and then the program of each
- * client guide, also those for SQS, as the page's user and with TLS. The operator's machine is the load balancer, which
- * gRPC clients need, and the host of the applications.
+ * client guide, also those for SQS, as the page's user and with TLS. The operator's machine is
+ * the load balancer, which gRPC clients need, and the host of the applications.
  */
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
@@ -98,13 +98,15 @@ async function runApacheAdmin(operator: Operator): Promise<void> {
   await operator.administer(
     servers[0],
     `mqadmin createUser -c DefaultCluster -u viewer -p its-secret
-    mqadmin createAcl -c DefaultCluster -s User:viewer -r 'Cluster:*,Topic:*,Group:*' -a Get,List -d Allow`,
+    mqadmin createAcl -c DefaultCluster -s User:viewer -r 'Cluster:*,Topic:*,Group:*' \\
+      -a Get,List -d Allow`,
   )
   const java = ['java', ...JAVA_TLS, ...apacheAdmin].map(shellWord).join(' ')
   const run = (secret: string, ...commands: string[]) =>
     operator.type(
       desk,
-      `mkdir -p apache/conf && printf 'accessKey: viewer\\nsecretKey: ${secret}\\n' >apache/conf/tools.yml
+      `mkdir -p apache/conf &&
+      printf 'accessKey: viewer\\nsecretKey: ${secret}\\n' >apache/conf/tools.yml
       printf '1 admin %s -n ${nameServersOf(operator)}\\n' ${commands.map(shellWord).join(' ')} |
       PATH=${shellWord(process.env.PATH)} ROCKETMQ_HOME=$PWD/apache ${java}`,
     )
