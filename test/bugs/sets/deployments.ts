@@ -89,7 +89,7 @@ export const DEPLOYMENTS: Bug[] = bugSet(
       name: 'change-drops-creation',
       breaks: 'a change of a consumer group forgets where it starts',
       edits: [
-        ['packages/store/src/state/replicated-state.ts', ', ...(creation && { creation })', ''],
+        ['packages/store/src/state/replicated-state.ts', '...(creation && { creation }),', ''],
       ],
     },
   ],
