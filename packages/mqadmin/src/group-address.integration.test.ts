@@ -21,8 +21,10 @@ async function start(t: TestContext, frontName: string, more = []) {
   const front = new FakeBroker([...handlers(frontName), ...more])
   t.after(() => Promise.all([cluster.close(), front.close()]))
   await front.listen()
-  const leader = await cluster.addBroker('a', 0, ['T'], handlers('a'))
-  await cluster.register('a', 0, leader.address, ['T'], front.address)
+  // The captured message belongs to the second topic.
+  const topics = ['T', 'Cap54Normal']
+  const leader = await cluster.addBroker('a', 0, topics, handlers('a'))
+  await cluster.register('a', 0, leader.address, topics, front.address)
   return { cluster, front, leader }
 }
 
@@ -51,7 +53,10 @@ test("sendMessage and doctor take the clients' path, and clusterList shows it", 
 test('queryMsgById asks the replicas behind the group address in an id', async (t) => {
   const { cluster, front } = await start(t, 'a')
   const id = offsetMessageId(Uint8Array.of(127, 0, 0, 1), Number(front.address.split(':')[1]), 0)
-  assert.equal((await cluster.json('queryMsgById', '-t', 'T', '-i', id)).body, 'hello normal')
+  assert.equal(
+    (await cluster.json('queryMsgById', '-t', 'Cap54Normal', '-i', id)).body,
+    'hello normal',
+  )
   assert.deepEqual(front.asked(VIEW_MESSAGE_BY_ID), [])
 })
 

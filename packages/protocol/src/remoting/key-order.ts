@@ -13,7 +13,7 @@ export type AbsentBrokers = ReadonlyMap<string, number | undefined>
 /** The field `absentBrokers` of a route response: `broker-b:8;broker-c:`. */
 export function formatAbsentBrokers(absent: AbsentBrokers): string {
   return [...absent]
-    .map(([name, queues]) => `${encodeURIComponent(name)}:${queues ?? ''}`)
+    .map(([name, queues]) => `${encodeURIComponent(name.toWellFormed())}:${queues ?? ''}`)
     .join(';')
 }
 

@@ -7,6 +7,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { isReadable, isRetryTopic, retryTopicOf } from '@ringledger/protocol'
 import { isPlain } from '@ringledger/settings'
 import {
+  asPermanent,
   isOpenSpan,
   type LaneChange,
   MAX_SPANS,
@@ -111,7 +112,8 @@ export class LaneKeeper implements TermService {
     const [own, parent] = [group, baseline].map((name) => changes.latest.groups.get(name))
     if (own === undefined || parent === undefined) return false
     const config = laneConfigOf(parent, group, own.consumeEnable)
-    if (!isDeepStrictEqual(config, own)) changes.propose({ kind: 'group', config }, () => {})
+    if (!isDeepStrictEqual(config, asPermanent(own)))
+      changes.propose({ kind: 'group', config }, () => {})
     return true
   }
 

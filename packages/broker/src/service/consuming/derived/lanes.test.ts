@@ -244,6 +244,15 @@ test('a lane follows the configuration of its baseline, and shares its quota', (
   assert.match(updateGroup(broker, LANE, WITH_LANES).remark, /change them in G$/)
 })
 
+test('a lane that an operator has created is not written again and again', (t) => {
+  const broker = setUp(t)
+  assert.equal(updateGroup(broker, LANE, {}).code, 0)
+  canary(broker)
+  const { groupsVersion } = broker.store.state.content()
+  pass(broker, 2 * GRACE_MS)
+  assert.deepEqual(broker.store.state.content().groupsVersion, groupsVersion)
+})
+
 test('unsupported combinations are rejected with their reason', (t) => {
   const broker = popLeader(t, {}, 1)
   const remarkOf = (group, more = {}, attributes = {}) =>
