@@ -15,7 +15,7 @@ import {
   RESOURCE_TYPES,
   readResource,
   wordIn,
-} from '@ringledger/store/state'
+} from '@ringledger/store/access'
 
 export type { AclEntry }
 

@@ -10,7 +10,7 @@ import {
   addressesIn,
   type PolicyEntry,
   type ResourceType,
-} from '@ringledger/store/state'
+} from '@ringledger/store/access'
 
 /** A permission that a request needs. Any one of the actions is sufficient. */
 export interface Need {

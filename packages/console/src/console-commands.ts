@@ -5,7 +5,7 @@
  */
 import type { AdminCommand, OptionSpec } from '@ringledger/mqadmin'
 import { UsageError } from '@ringledger/mqadmin'
-import { commands } from '@ringledger/mqadmin/commands'
+import { loadCommand } from '@ringledger/mqadmin/commands'
 
 const READING_USERS: readonly string[] = ['listUser', 'listAcl']
 const CHANGING_USERS: readonly string[] = [
@@ -57,6 +57,7 @@ const CHANGING: readonly string[] = [
   'discardDeadLetters',
   'purgeTopic',
 ]
+const commands = await Promise.all([...READING, ...CHANGING].map(loadCommand))
 
 export type Values = Readonly<Record<string, unknown>>
 

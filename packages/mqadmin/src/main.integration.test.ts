@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { type AddressInfo, createServer } from 'node:net'
 import { test } from 'node:test'
 import { FakeCluster, runAdmin } from './cluster-fake.ts'
-import { commands } from './commands/index.ts'
+import { commands } from './main.ts'
 
 /** A port that is free now. */
 async function freePort(): Promise<number> {

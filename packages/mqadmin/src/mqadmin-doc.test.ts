@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
-import { commands } from './commands/index.ts'
+import { commands } from './main.ts'
 import { mqadminDoc } from './mqadmin-doc.ts'
 
 test('docs/reference/mqadmin.md is what the help says (npm run docs)', () => {

@@ -34,7 +34,7 @@ export const ACCESS: Bug[] = bugSet('access', { oracle: 'access', seeds: 40, fai
   {
     name: 'repeatedOptionDropped',
     breaks: 'only one value of a repeated option counts',
-    edits: [['packages/mqadmin/src/main.ts', 'if (isList)', 'if (false)']],
+    edits: [['packages/mqadmin/src/command-line.ts', 'if (isList)', 'if (false)']],
   },
   {
     name: 'remedyOverridesDeny',

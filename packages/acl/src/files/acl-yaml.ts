@@ -5,7 +5,7 @@
 import { createRequire } from 'node:module'
 import { isMisdecoded, NOT_UTF8 } from '@ringledger/base'
 import { groupOfRetryOrDlqTopic, isRetryTopic, LIGHT_TOPIC_PREFIX } from '@ringledger/protocol'
-import { isObject } from '@ringledger/store/state'
+import { isObject } from '@ringledger/store/access'
 import type { Document, LineCounter } from 'yaml'
 import { addressProblem } from './white-addresses.ts'
 

@@ -1,7 +1,7 @@
 /** Allocates the memory that the threads of one broker share. */
 
 import { SPREADS_CONNECTIONS } from '@ringledger/base'
-import { allocateLedgerShared } from '@ringledger/engine/internal'
+import { allocateLedgerShared } from '@ringledger/engine/log-memory'
 import { PlainIoWords } from '@ringledger/plain-log'
 import type { NodeSettings } from '@ringledger/settings'
 import { allocateWriter } from '@ringledger/store/shared'

@@ -6,7 +6,8 @@
 import type { Worker } from 'node:worker_threads'
 import { type LogSink, writeNote } from '@ringledger/base'
 import { type Recovered, startIoWorker } from '@ringledger/io'
-import { type Migrated, type MigrationBroker, migrateStore } from '@ringledger/migration'
+import type { Migrated, MigrationBroker } from '@ringledger/migration'
+import { migrateStore } from '@ringledger/migration/start'
 import {
   type LegacyLog,
   PLAIN_IO_ENTRY,

@@ -15,7 +15,7 @@ import {
   workerUrl,
   writeNote,
 } from '@ringledger/base'
-import { allocateLedgerShared } from '@ringledger/engine/internal'
+import { allocateLedgerShared } from '@ringledger/engine/log-memory'
 import { startIoWorker } from '@ringledger/io'
 import { type NodeSettings, waitingToJoin } from '@ringledger/settings'
 import { mainUtilization } from '../metrics/thread-times.ts'

@@ -10,7 +10,7 @@ import {
   LogRateLimiter,
 } from '@ringledger/base'
 import type { SendMeters } from '@ringledger/hot-path'
-import { isEncodable, type MemoryBudget } from '@ringledger/network'
+import { isEncodable, type MemoryBudget } from '@ringledger/network/shared'
 import {
   decodeCommand,
   encodeCommand,

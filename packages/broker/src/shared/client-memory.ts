@@ -3,7 +3,7 @@
  * threads. Invariant: the socket's thread releases exactly what the broker thread has counted,
  * also if the connection has closed meanwhile.
  */
-import { MemoryBudget, Share } from '@ringledger/network'
+import { MemoryBudget, Share } from '@ringledger/network/shared'
 
 /** For settings that were not derived from a host's memory, as in tests. */
 const USUAL_BYTES = 256 * 1024 * 1024

@@ -1,12 +1,7 @@
 /** `console`: serves the web console for monitoring and managing a cluster. */
 
 import { once } from 'node:events'
-import {
-  createServer,
-  type IncomingMessage,
-  type RequestListener,
-  type ServerResponse,
-} from 'node:http'
+import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { formatHostPort, Guard, LedgerError, listenAddressFor, visible } from '@ringledger/base'
 import { firstAddress } from '@ringledger/config/environment'
@@ -103,7 +98,8 @@ export async function serveConsole(
   const guard = new Guard((line) => process.stderr.write(`console: ${visible(line)}\n`))
   const load = (): Promise<RequestListener> =>
     (listener ??= loadListener(settings, hostname, guard))
-  const server = createServer(
+  // An import would also load an HTTP client, for every command of the quick start.
+  const server = process.getBuiltinModule('node:http').createServer(
     guardedHttp(guard, async (request, response) => {
       if (!intercept?.(request, response, guard)) await (await load())(request, response)
     }),

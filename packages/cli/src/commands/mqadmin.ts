@@ -6,7 +6,7 @@ export async function mqadminMain(
   environment: NodeJS.ProcessEnv = process.env,
 ): Promise<number> {
   // Loaded only now: most commands of the quick start import this file without calling it.
-  const { mqadminMain: run } = await import('@ringledger/mqadmin/main')
+  const { mqadminOnDemand } = await import('@ringledger/mqadmin/on-demand')
   const io = { stdout: process.stdout, stderr: process.stderr, stdin: () => process.stdin }
-  return await run(argv, io, environment)
+  return await mqadminOnDemand(argv, io, environment)
 }

@@ -20,7 +20,6 @@ import {
   readClusterOptions,
 } from './layout.ts'
 import { add as addBroker, remove as removeBroker } from './membership-commands.ts'
-import { demonstrateMigration } from './migration-demo.ts'
 import { callerOf, type Output, terminalOutput } from './output.ts'
 
 const PORT_HELP = `
@@ -104,6 +103,7 @@ export async function quickStartMain(argv: readonly string[]): Promise<number> {
       "demonstrate a live migration from Apache's broker, apart from the cluster. Needs Java, and the folder of RocketMQ's release (here or in ROCKETMQ_HOME) or Maven",
     )
     .action(async (release: string | undefined) => {
+      const { demonstrateMigration } = await import('./migration-demo.ts')
       exitCode = await demonstrateMigration(release, terminalOutput(undefined)).catch((error) =>
         sayFailure(callerOf().name, error),
       )

@@ -1,6 +1,6 @@
 /** The command line of `ringledger relay`. */
 import { LedgerError, parseHostPort, splitList } from '@ringledger/base'
-import { type Endpoint, LOCAL_PORT_RANGE } from '@ringledger/relay'
+import { type Endpoint, LOCAL_PORT_RANGE } from '@ringledger/relay/endpoint'
 import { type Command, InvalidArgumentError } from 'commander'
 
 export const RELAY_SUMMARY = "keep remoting clients' connections open through a failover"

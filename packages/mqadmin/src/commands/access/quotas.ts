@@ -81,7 +81,7 @@ function tableOf(kind: keyof typeof TITLES, usages: readonly BrokerUsage[]): Sec
   }
 }
 
-const quotas: AdminCommand<{ readonly clusterName?: string; readonly heaviest?: number }> = {
+export const quotas: AdminCommand<{ readonly clusterName?: string; readonly heaviest?: number }> = {
   name: 'quotas',
   summary: 'Show the quotas, who is throttled, and the heaviest users, topics and consumer groups.',
   options: [
@@ -116,7 +116,7 @@ const quotas: AdminCommand<{ readonly clusterName?: string; readonly heaviest?: 
   },
 }
 
-const updateQuota: AdminCommand<UpdateOptions> = {
+export const updateQuota: AdminCommand<UpdateOptions> = {
   name: 'updateQuota',
   summary: 'Change the quota of a user, or the default for users.',
   options: [
@@ -150,7 +150,7 @@ const updateQuota: AdminCommand<UpdateOptions> = {
   },
 }
 
-const throughputHistory: AdminCommand<{ readonly clusterName?: string }> = {
+export const throughputHistory: AdminCommand<{ readonly clusterName?: string }> = {
   name: 'throughputHistory',
   summary:
     'Show the throughput and send latency of the last hour, as running replicas remember it.',
@@ -173,5 +173,3 @@ const throughputHistory: AdminCommand<{ readonly clusterName?: string }> = {
     return { json: { samples, unreachable, unsupported }, sections: [table, ...notesOn(found)] }
   },
 }
-
-export const quotaCommands: readonly AdminCommand[] = [quotas, updateQuota, throughputHistory]

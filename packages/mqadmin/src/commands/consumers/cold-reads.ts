@@ -25,7 +25,9 @@ const GROUP = {
   required: true,
 }
 
-const update: AdminCommand<GroupOptions & { readonly threshold: number }> = {
+export const updateColdDataFlowCtrGroupConfig: AdminCommand<
+  GroupOptions & { readonly threshold: number }
+> = {
   name: 'updateColdDataFlowCtrGroupConfig',
   summary: 'Limit how fast a consumer group reads messages from disk.',
   options: [
@@ -50,7 +52,7 @@ const update: AdminCommand<GroupOptions & { readonly threshold: number }> = {
   },
 }
 
-const remove: AdminCommand<GroupOptions> = {
+export const removeColdDataFlowCtrGroupConfig: AdminCommand<GroupOptions> = {
   name: 'removeColdDataFlowCtrGroupConfig',
   summary: "Remove the limit on a consumer group's reads from disk.",
   options: [GROUP, ...ON_BROKERS],
@@ -66,7 +68,7 @@ const remove: AdminCommand<GroupOptions> = {
   },
 }
 
-const show: AdminCommand<Brokers> = {
+export const getColdDataFlowCtrInfo: AdminCommand<Brokers> = {
   name: 'getColdDataFlowCtrInfo',
   summary: 'Show which consumer groups read messages from disk, and their limits.',
   options: [
@@ -103,5 +105,3 @@ function rowsOf(address: string, { configTable, runtimeTable }: ColdReadInfo): s
     return [address, group, limits.get(group) ?? '-', coldAcc, coldTotal].map(String)
   })
 }
-
-export const coldReadCommands: readonly AdminCommand[] = [show, update, remove]

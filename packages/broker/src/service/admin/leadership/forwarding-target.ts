@@ -7,7 +7,7 @@
  */
 
 import type { RaftGroupView } from '@ringledger/engine/internal'
-import { REMOVED_FORWARDS_MS } from '@ringledger/network'
+import { REMOVED_FORWARDS_MS } from '@ringledger/network/shared'
 import type { StateRecord } from '@ringledger/store/state'
 import { ownAddress } from '../../../shared/addresses/own-host.ts'
 import type { ClusterResponses } from '../../../shared/cluster-questions.ts'

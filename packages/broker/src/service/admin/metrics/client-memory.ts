@@ -1,7 +1,7 @@
 /** What the memory budget holds, and for which slow clients, for the metrics and `mqadmin doctor`. */
 
 import type { LimitUsage } from '@ringledger/base'
-import { Share } from '@ringledger/network'
+import { Share } from '@ringledger/network/shared'
 import type { StatusValues } from '@ringledger/protocol'
 import type { MetricSamples } from '../../../metrics/samples.ts'
 import type { Needs } from '../context.ts'

@@ -5,7 +5,7 @@
  */
 
 import type { Clock } from '@ringledger/base'
-import { GUARANTEED_BYTES, type MemoryBudget, Share } from '@ringledger/network'
+import { GUARANTEED_BYTES, type MemoryBudget, Share } from '@ringledger/network/shared'
 import { codesOfKind, ResponseCode } from '@ringledger/protocol'
 import { NO_MEMORY_REMARK } from '../../../shared/client-memory.ts'
 import type { Response, Ticket } from '../../../shared/response-frames.ts'

@@ -4,7 +4,7 @@
  * Invariant: the suggested id leads to a running replica, whichever route the consumer has.
  */
 
-import { LEADERLESS_SUSPEND_MS } from '@ringledger/network'
+import { LEADERLESS_SUSPEND_MS } from '@ringledger/network/shared'
 import { PullSysFlag } from '@ringledger/protocol'
 import { dataReplicas, followerBrokerId, isAlone } from '@ringledger/settings'
 import { mayHaveOldRoute } from '../../common/context/role.ts'

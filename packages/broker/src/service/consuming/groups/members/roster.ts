@@ -7,7 +7,7 @@
  */
 
 import { assert, type Clock } from '@ringledger/base'
-import { ROSTER_ANNOUNCED_MS, ROSTER_KEPT_MS, ROSTER_LISTED_MS } from '@ringledger/network'
+import { ROSTER_ANNOUNCED_MS, ROSTER_KEPT_MS, ROSTER_LISTED_MS } from '@ringledger/network/shared'
 import type { RosterClient, RosterFilter, RosterRow, RosterRows } from '@ringledger/store/state'
 import type { RoleView } from '../../../common/context/role.ts'
 import type { Consumer, ConsumerGroup, SubscriptionReport } from './consumer-groups.ts'
