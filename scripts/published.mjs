@@ -14,7 +14,7 @@ export const ROOT = dirname(import.meta.dirname)
 export const PACKAGES = join(ROOT, 'packages')
 
 const workersOf = (folders) => globSync(`${folders}/src/**/*.worker.ts`, { cwd: PACKAGES }).sort()
-const WASM = ['hot-path/hot-path.wasm', 'hot-path/packer.wasm']
+const WASM = ['hot-path/hot-path.wasm']
 
 /** The package of the root directory; its package.json has the entry points. */
 export const RINGLEDGER = {

@@ -110,9 +110,7 @@ describe('tarballs in an empty project', () => {
       assert.ok(files.includes('package/README.md'), `${tarball} has no README.md`)
       if (/ringledger-(\d|engine|ledger-cli)/.test(tarball)) {
         const modules = files.filter((file) => file.endsWith('.wasm')).map((file) => basename(file))
-        for (const name of ['hot-path.wasm', 'packer.wasm']) {
-          assert.ok(modules.includes(name), `${tarball} has no ${name}`)
-        }
+        assert.ok(modules.includes('hot-path.wasm'), `${tarball} has no hot-path.wasm`)
       }
       const manifest = await runCommand('tar', ['-xzOf', tarball, 'package/package.json'])
       assert.deepEqual(JSON.parse(manifest.stdout).engines, { node: '>=26.1' })

@@ -13,14 +13,16 @@ export {
   MAX_GRANTS,
   MAX_PACK_ENTRIES_BYTES,
   MAX_PACKED_MESSAGES,
+  MAX_PACKED_PIECES,
   MAX_QUOTA_DELAY_MS,
+  PACK_AREA_BYTES,
   QUOTA_BURST_MS,
   QUOTA_STEP_MS,
   SEEN_KEYS_LIMIT,
 } from './layout.ts'
-export { allocateWorkMemory, usesWebAssembly } from './memory.ts'
+export { allocateWorkMemory, spareAddressOf, usesWebAssembly } from './memory.ts'
 export { MAX_FILTER_MESSAGES, MessageFilterWork } from './message-filter.ts'
-export { loadPacker, MessagePacker } from './message-packer.ts'
+export { MessagePacker } from './message-packer.ts'
 export { openWorkModule, type WorkModule } from './module.ts'
 export { SharedSeenKeys } from './seen-keys.ts'
 export { type MeterCounts, SendMeters } from './send-meters.ts'

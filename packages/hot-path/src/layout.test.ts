@@ -100,3 +100,18 @@ test('cells are whole float64s, and the arena begins on a page, which direct wri
   assert.equal(layout.ARENA % PAGE_BYTES, 0)
   assert.equal(layout.PENDING_SENDS & (layout.PENDING_SENDS - 1), 0)
 })
+
+test("the parts of a packer's area do not overlap", () => {
+  const { MAX_PACK_ENTRIES_BYTES: entriesBytes, MAX_PACKED_PIECES: pieces } = layout
+  const parts = [
+    [layout.PACK_TOPIC, 1024],
+    [layout.PACK_MESSAGES, layout.MAX_PACKED_MESSAGES * layout.PACK_MESSAGE_BYTES],
+    [layout.PACK_PIECES, pieces * layout.PACK_PIECE_BYTES],
+    [layout.PACK_DIVISION, layout.PACK_DIVISION_BYTES],
+    [layout.PACK_OUTPUT, entriesBytes + 64],
+    [layout.PACK_GATHERED, entriesBytes + 7 * pieces + 64],
+  ]
+  for (const [number, [start, sizeBytes]] of parts.entries()) {
+    assert.ok(start + sizeBytes <= (parts[number + 1]?.[0] ?? layout.PACK_AREA_BYTES), `${number}`)
+  }
+})

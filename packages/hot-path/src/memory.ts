@@ -18,13 +18,23 @@ export function usesWebAssembly(): boolean {
 }
 
 /**
- * Memory for an arena of `arenaBytes`, slack included. Undefined where the arena is too large for
- * it. The system gives pages only when they are touched, so that a large work area costs nothing.
+ * Memory for an arena of `arenaBytes`, and for `spareBytes` behind it. Undefined where they are too
+ * large for it. The system gives pages only when they are touched, so that a large work area costs
+ * nothing.
  */
-export function allocateWorkMemory(arenaBytes: number): SharedMemory | undefined {
+export function allocateWorkMemory(arenaBytes: number, spareBytes = 0): SharedMemory | undefined {
   assert(Number.isSafeInteger(arenaBytes) && arenaBytes > 0, 'an arena has a positive whole size')
-  const pages = Math.ceil((ARENA + arenaBytes + SLACK_BYTES) / PAGE_BYTES)
+  const pages = pagesOf(ARENA + arenaBytes + SLACK_BYTES) + pagesOf(spareBytes)
   if (pages * PAGE_BYTES > MAX_MEMORY_BYTES) return undefined
   // Fixed: a view of memory that may grow is forty times slower to read.
   return new Memory({ initial: pages, maximum: pages, shared: true })
+}
+
+/** Where the `spareBytes` of its allocation begin. */
+export function spareAddressOf({ buffer }: SharedMemory, spareBytes: number): number {
+  return buffer.byteLength - pagesOf(spareBytes) * PAGE_BYTES
+}
+
+function pagesOf(sizeBytes: number): number {
+  return Math.ceil(sizeBytes / PAGE_BYTES)
 }

@@ -12,10 +12,7 @@ interface MemorySize {
 }
 
 interface WebAssemblyInterface {
-  readonly Memory: {
-    new (size: MemorySize & { readonly shared: true }): SharedMemory
-    new (size: MemorySize): { readonly buffer: ArrayBuffer }
-  }
+  readonly Memory: new (size: MemorySize & { readonly shared: true }) => SharedMemory
   readonly Module: new (bytes: Uint8Array) => object
   readonly Instance: new (
     module: object,

@@ -26,8 +26,8 @@ export const SLOTS: Bug[] = bugSet('slots', { oracle: 'broker', seeds: 10 }, [
     edits: [
       [
         'packages/broker/src/shared/pop/popped-responses.ts',
-        '!copyVerified(queue, sources, bytes, at)',
-        '!copyVerified(queue, sources, bytes, at) && false',
+        '!copyVerified(queue, packer, bytes, at)',
+        '!copyVerified(queue, packer, bytes, at) && false',
       ],
     ],
   },

@@ -2,6 +2,7 @@
 
 import { SPREADS_CONNECTIONS } from '@ringledger/base'
 import { allocateLedgerShared } from '@ringledger/engine/log-memory'
+import { spareAddressOf } from '@ringledger/hot-path'
 import { PlainIoWords } from '@ringledger/plain-log'
 import type { NodeSettings } from '@ringledger/settings'
 import { allocateWriter } from '@ringledger/store/shared'
@@ -15,18 +16,24 @@ import {
   RESPONSE_RING_BYTES,
   requestRingBytes,
 } from '../shared/core-port-frames.ts'
+import { spareWorkBytes } from '../shared/packers.ts'
 import { allocatePulses } from '../shared/pulses.ts'
 import { CLIENT_RING_BYTES, READ_RING_BYTES } from '../shared/read-frames.ts'
-import { allocateReader } from '../shared/reader-port.ts'
+import { allocateReader, cacheSizesOf } from '../shared/reader-port.ts'
 import { type BrokerShared, CORE_STATE_BYTES, type NetworkWorkerShared } from '../shared/wiring.ts'
 
 export function allocateShared(settings: NodeSettings): BrokerShared {
   const workers = countNetworkWorkers(settings)
   const brokerBell = Doorbell.allocate()
+  const cacheSizes = cacheSizesOf(settings.readCacheSizeBytes)
+  const spareBytes = spareWorkBytes(cacheSizes, workers)
+  const ledger = allocateLedgerShared(ledgerSettingsOf(settings), spareBytes)
+  const { workMemory: work } = ledger
+  const spare = work && { buffer: work.buffer, offset: spareAddressOf(work, spareBytes) }
   return {
-    ...allocateLedgerShared(ledgerSettingsOf(settings)),
+    ...ledger,
     brokerBell,
-    reader: allocateReader(settings.readCacheSizeBytes, brokerBell),
+    reader: allocateReader(cacheSizes, brokerBell, spare),
     writer: allocateWriter(brokerBell),
     clientMemory: allocateClientMemory(settings.clientMemorySizeBytes),
     coreToBroker: SpscRing.allocate(workers === 0 ? requestRingBytes(settings) : PORT_RING_BYTES),

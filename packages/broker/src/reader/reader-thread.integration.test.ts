@@ -4,7 +4,7 @@ import { FakeClock, randomBetween, seededRandom } from '@ringledger/base'
 import { FakeDisk, OpenMode } from '@ringledger/io'
 import { Doorbell } from 'sharedarraybuffer-ringbuffer'
 import { ReaderClient } from '../service/common/port/reader-client.ts'
-import { allocateReader } from '../shared/reader-port.ts'
+import { allocateReader, cacheSizesOf } from '../shared/reader-port.ts'
 import { ReaderThread } from './reader-thread.ts'
 
 const PATH = '/file'
@@ -19,7 +19,7 @@ test('a read fills exactly its target, inline or in the pool, with gaps or witho
   const content = Buffer.from(Array.from({ length: FILE_BYTES }, () => between(0, 256)))
   disk.open(PATH, OpenMode.CREATE).writeAt(content, 0, FILE_BYTES, 0)
   const brokerBell = Doorbell.allocate()
-  const shared = allocateReader(0, brokerBell)
+  const shared = allocateReader(cacheSizesOf(0), brokerBell)
   const client = new ReaderClient(shared, () => new ReaderThread(shared, disk, clock))
   let onRing = (): void => {}
   const listener = new Doorbell(brokerBell).listen(() => client.hasCompleted && onRing(), 0)

@@ -23,6 +23,7 @@ import { hasLightQueues, type NodeSettings } from '@ringledger/settings'
 import { BrokerStore } from '@ringledger/store'
 import { FakeRangeReader } from '@ringledger/store/range-reader-fake'
 import type { RangeRead } from '@ringledger/store/shared'
+import { Source } from '@ringledger/store/shared'
 import { encodeStateMessage, parseDelayLevels, type StateRecord } from '@ringledger/store/state'
 import { FakeWriterThread } from '@ringledger/store/writer-thread-fake'
 import type { HistoryProgress } from '@ringledger/tier'
@@ -124,7 +125,7 @@ export class TestBroker {
       8,
       CACHE_BYTES,
     )
-    this.port.cacheBytes = this.disk.bytes
+    this.port.sources[Source.CACHE] = this.disk.bytes
     if (this.#hasWriter) this.writer = new FakeWriterThread(new NodeDisk(), this.#directory)
     const store = BrokerStore.open(
       {
@@ -133,6 +134,7 @@ export class TestBroker {
         arena,
         files: { read: (...args) => this.#readLog(...args) },
         rangeReader: this.disk,
+        packer: this.port.packer,
         locate: () => LOG_FILE,
         logFirstPosition: 0,
         logEndPosition: arena.committed,

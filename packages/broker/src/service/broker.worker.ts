@@ -14,7 +14,6 @@ import {
   saveCompileCache,
   systemClock,
 } from '@ringledger/base'
-import { loadPacker } from '@ringledger/hot-path'
 import { NodeDisk } from '@ringledger/io/readers'
 import { Doorbell } from 'sharedarraybuffer-ringbuffer'
 import type { BrokerCommand, BrokerWorkerData } from '../shared/wiring.ts'
@@ -23,8 +22,7 @@ import { BrokerThread } from './broker-thread.ts'
 assert(parentPort !== null, 'the broker thread is started as a worker')
 const mainPort = parentPort
 const data = workerData as BrokerWorkerData
-// Both read files at their first call, for which a request would wait.
-loadPacker()
+// It reads a file at its first call, for which a request would wait.
 release()
 const thread = new BrokerThread(data, {
   clock: systemClock,

@@ -2,10 +2,10 @@
  * Turns a delivery into its response, in the thread that owns the socket. Invariant: the bytes
  * equal those of `copyMessages` on the broker thread, or nothing is written.
  */
-import { MessagePacker } from '@ringledger/hot-path'
+import type { MessagePacker } from '@ringledger/hot-path'
 import type { Outbox } from '@ringledger/network'
 import { FRAME_HEADER_AT, OWN_VERSION, writeDecimal } from '@ringledger/protocol'
-import { DeliveryFrame, type DeliverySources } from './delivery.ts'
+import { DeliveryFrame } from './delivery.ts'
 
 const { MESSAGES_AT, RECORD_BYTES } = DeliveryFrame
 /** What precedes each number of the `PullHeader` and then the opaque, and what follows that. */
@@ -22,14 +22,6 @@ const TEXTS: readonly Buffer[] = [
 const HEADER_NUMBERS = 6
 const MAX_HEADER_BYTES = 512
 
-/** One for each thread, allocated by its first delivery. */
-let ownPacker: MessagePacker | undefined
-
-export function threadPacker(): MessagePacker {
-  ownPacker ??= new MessagePacker()
-  return ownPacker
-}
-
 /**
  * Returns the size of the response; 0 if the entries were overwritten or are corrupt. `frames` and
  * `view` cover the same memory.
@@ -37,10 +29,9 @@ export function threadPacker(): MessagePacker {
 export function writeDeliveryResponse(
   { bytes: frames, view }: { readonly bytes: Buffer; readonly view: DataView },
   start: number,
-  sources: DeliverySources,
+  packer: MessagePacker,
   outbox: Pick<Outbox, 'bytes' | 'claim' | 'commit'>,
 ): number {
-  const packer = threadPacker()
   packer.begin()
   let at = start + MESSAGES_AT
   const piecesAt = at + view.getFloat64(start + DeliveryFrame.MESSAGE_COUNT_AT, true) * RECORD_BYTES
@@ -50,7 +41,7 @@ export function writeDeliveryResponse(
   }
   const topicAt = at + view.getFloat64(start + DeliveryFrame.PIECE_COUNT_AT, true) * RECORD_BYTES
   for (; at < topicAt; at += RECORD_BYTES) {
-    const source = sources[view.getFloat64(at, true) | 0] as Buffer
+    const source = view.getFloat64(at, true)
     packer.add(source, view.getFloat64(at + 8, true), view.getFloat64(at + 16, true))
   }
   const queueId = view.getFloat64(start + DeliveryFrame.QUEUE_ID_AT, true)

@@ -13,9 +13,6 @@
  */
 import { type FoundMessages, type Pieces, Source } from '@ringledger/store/shared'
 
-/** By `Source`. */
-export type DeliverySources = readonly [arena: Buffer, recent: Buffer, cache: Buffer]
-
 /** The ext fields of a response to a pull. */
 export interface PullHeader {
   suggestWhichBrokerId: number

@@ -37,7 +37,7 @@ function setUp() {
       touch: () => {},
     }),
     connections,
-    sources: [Buffer.alloc(0), Buffer.alloc(0), Buffer.alloc(0)],
+    packer: undefined,
     requestLimitBytes: LIMIT_BYTES,
     touch: () => {},
     log: () => {},

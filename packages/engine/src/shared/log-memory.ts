@@ -41,12 +41,13 @@ export function entryCapacityOf(settings: LedgerSettings): number {
   return Math.max(settings.maxEntryBytes, Math.min(shareBytes, MAX_CAPACITY_BYTES))
 }
 
-export function allocateLedgerShared(settings: LedgerSettings): LedgerShared {
+/** The work memory has `spareBytes` for the caller; see `spareAddressOf`. */
+export function allocateLedgerShared(settings: LedgerSettings, spareBytes = 0): LedgerShared {
   const { maxEntryBytes } = settings
   const sizeBytes = arenaBytesOf(settings)
   const entryCapacityBytes = entryCapacityOf(settings)
   const dataBytes = LogArena.dataBytes(sizeBytes, entryCapacityBytes)
-  const workMemory = usesWebAssembly() ? allocateWorkMemory(dataBytes) : undefined
+  const workMemory = usesWebAssembly() ? allocateWorkMemory(dataBytes, spareBytes) : undefined
   const within = workMemory && { buffer: workMemory.buffer, offset: ARENA_AT }
   return {
     arena: LogArena.allocate({ sizeBytes, maxEntryBytes, entryCapacityBytes, within }),

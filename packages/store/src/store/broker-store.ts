@@ -693,9 +693,9 @@ export class BrokerStore {
 }
 
 function makeReader(options: ResolvedStoreOptions, recent: RecentLog): MessageReader {
-  const { arena, files, work, reads, locate } = options
+  const { arena, files, work, packer, reads, locate } = options
   const filterWork = work && new MessageFilterWork(work)
-  const reader = new MessageReader(arena, files, { filterWork, reads, locate, recent })
+  const reader = new MessageReader(arena, files, { filterWork, packer, reads, locate, recent })
   reader.firstPosition = options.logFirstPosition
   return reader
 }

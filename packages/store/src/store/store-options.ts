@@ -1,6 +1,6 @@
 /** The options of a BrokerStore, and the events that it reports. */
 import type { Clock, EventLog, LogTerms, Random } from '@ringledger/base'
-import type { WorkModule } from '@ringledger/hot-path'
+import type { MessagePacker, WorkModule } from '@ringledger/hot-path'
 import type { Disk } from '@ringledger/io/readers'
 import type { LogArena } from 'sharedarraybuffer-ringbuffer'
 import type { StateRecord } from '../state/records.ts'
@@ -36,6 +36,8 @@ export interface BrokerStoreOptions {
   arena: LogArena
   /** Parses entries in batches; without it they are parsed one by one. */
   work?: WorkModule | undefined
+  /** For the pieces of `arena`, `recentLog` and `rangeReader`; without it messages are copied singly. */
+  packer?: MessagePacker | undefined
   files: LogFiles
   /** Reads for the store without blocking. Without it, or without `locate`, reads block. */
   rangeReader?: RangeReader

@@ -3,10 +3,10 @@
  * client gets the same bytes as from the broker thread, or nothing is written.
  */
 
+import type { MessagePacker } from '@ringledger/hot-path'
 import type { Outbox } from '@ringledger/network'
 import { msgTotalSize, publicNameOf, ResponseCode } from '@ringledger/protocol'
-import { type DeliverySources, writeName } from '../delivery.ts'
-import { threadPacker } from '../delivery-writer.ts'
+import { writeName } from '../delivery.ts'
 import type { ReceivedMessages } from '../grpc/call-header.ts'
 import {
   attemptOf,
@@ -36,7 +36,7 @@ let kept: Buffer | undefined
  */
 export function writePoppedResponse(
   popped: PoppedFrame,
-  sources: DeliverySources,
+  packer: MessagePacker,
   sink: PoppedSink,
   allowedBytes: number,
 ): number {
@@ -48,7 +48,7 @@ export function writePoppedResponse(
   let at = 0
   for (const queue of queues) {
     if (isCopied(queue)) queue.bytes.copy(bytes, at)
-    else if (!copyVerified(queue, sources, bytes, at)) return 0
+    else if (!copyVerified(queue, packer, bytes, at)) return 0
     at += sizeOfMessages(queue)
   }
   if (recipient.consumer === Consumer.REMOTING) {
@@ -62,17 +62,16 @@ export function writePoppedResponse(
 
 function copyVerified(
   { topic, queueId, offsets, ranges = [], pieces }: LocatedMessages,
-  sources: DeliverySources,
+  packer: MessagePacker,
   target: Buffer,
   targetOffset: number,
 ): boolean {
-  const packer = threadPacker()
   packer.begin()
   for (let at = 0; at < offsets.length; at++) {
     packer.expect(ranges[2 * at]!, offsets[at]!, ranges[2 * at + 1]!)
   }
   for (let at = 0; at < pieces.length; at += 3) {
-    packer.add(sources[pieces[at]! | 0] as Buffer, pieces[at + 1]!, pieces[at + 2]!)
+    packer.add(pieces[at]!, pieces[at + 1]!, pieces[at + 2]!)
   }
   if (!packer.pack(queueId, topicName, 0, writeName(topicName, 0, topic))) return false
   packer.copyTo(target, targetOffset)

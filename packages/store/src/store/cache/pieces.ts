@@ -1,5 +1,5 @@
 /** Where entries lie in shared memory, so that another thread can copy them. */
-import { MAX_PACK_ENTRIES_BYTES, MAX_PACKED_MESSAGES } from '@ringledger/hot-path'
+import { MAX_PACK_ENTRIES_BYTES, MAX_PACKED_PIECES } from '@ringledger/hot-path'
 
 /** The shared memory in which a piece lies. */
 export const Source = { ARENA: 0, RECENT: 1, CACHE: 2 } as const
@@ -13,11 +13,9 @@ export interface FoundMessages {
   readonly count: number
 }
 
-const MAX_PIECES: number = 2 * MAX_PACKED_MESSAGES
-
 /** Ranges of shared memory that together have the entries of a delivery, in order. */
 export class Pieces {
-  readonly values: Float64Array = new Float64Array(3 * MAX_PIECES)
+  readonly values: Float64Array = new Float64Array(3 * MAX_PACKED_PIECES)
   count = 0
   #sizeBytes = 0
 
@@ -27,7 +25,7 @@ export class Pieces {
 
   /** Whether one delivery can carry them. */
   get fit(): boolean {
-    return this.count <= MAX_PIECES && this.#sizeBytes <= MAX_PACK_ENTRIES_BYTES
+    return this.count <= MAX_PACKED_PIECES && this.#sizeBytes <= MAX_PACK_ENTRIES_BYTES
   }
 
   add(source: Source, offset: number, sizeBytes: number): void {
@@ -37,7 +35,7 @@ export class Pieces {
     const follows =
       at > 0 && values[at - 3] === source && values[at - 2]! + values[at - 1]! === offset
     if (follows) values[at - 1]! += sizeBytes
-    else if (this.count++ < MAX_PIECES) {
+    else if (this.count++ < MAX_PACKED_PIECES) {
       values[at] = source
       values[at + 1] = offset
       values[at + 2] = sizeBytes

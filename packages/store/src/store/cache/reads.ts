@@ -148,11 +148,6 @@ export class Reads {
     return (this.cache?.usedBytes ?? 0) + (this.extents?.usedBytes ?? 0)
   }
 
-  /** What pieces of the cache refer to. */
-  get memory(): Buffer | undefined {
-    return this.#reader?.bytes
-  }
-
   /** Requests and services that wait for a read. */
   get waitingCount(): number {
     return this.#waits.size

@@ -4,8 +4,7 @@
  * position, and whatever comes from a file is verified.
  */
 import { systemClock } from '@ringledger/base'
-import type { MessageFilterWork } from '@ringledger/hot-path'
-import { MessagePacker } from '@ringledger/hot-path'
+import type { MessageFilterWork, MessagePacker } from '@ringledger/hot-path'
 import { DiskError } from '@ringledger/io/readers'
 import {
   checkMessage,
@@ -38,8 +37,6 @@ const CHECK = { verifyBodyCrc: true }
 const HEAD_BYTES = ENTRY_HEADER_BYTES + MIN_MESSAGE_BYTES
 
 const runPieces = new Pieces()
-/** One for each thread, allocated at its first use. */
-let packer: MessagePacker | undefined
 
 export type MessageRanges = Omit<FoundMessages, 'queueOffsets'>
 
@@ -59,6 +56,7 @@ export interface IndexedMessage {
 
 export interface MessageReaderOptions {
   readonly filterWork?: MessageFilterWork | undefined
+  readonly packer?: MessagePacker | undefined
   readonly reads?: Reads
   readonly locate?: LocateLog | undefined
   readonly recent?: RecentLog
@@ -73,6 +71,7 @@ export class MessageReader {
   readonly #recent: RecentLog
   readonly #log: CachedLog
   readonly #filterWork: MessageFilterWork | undefined
+  readonly #packer: MessagePacker | undefined
   /** Messages below this position are in the plain log and have no entry header. */
   readonly #raftFirstPosition: number
   readonly #head: Buffer = Buffer.alloc(HEAD_BYTES)
@@ -94,6 +93,7 @@ export class MessageReader {
     this.#arena = arena
     this.#files = files
     this.#filterWork = options.filterWork
+    this.#packer = options.packer
     this.#reads = options.reads ?? new Reads(systemClock)
     this.#recent = options.recent ?? new RecentLog(arena, undefined, systemClock)
     this.#log = new CachedLog(arena, files, this.#reads, options.locate)
@@ -232,17 +232,16 @@ export class MessageReader {
    * False: one of them needs `read`.
    */
   readAll(found: FoundMessages, topic: string, queueId: number, target: Buffer): boolean {
-    if (!this.locate(found, runPieces)) return false
-    packer ??= new MessagePacker()
+    const packer = this.#packer
+    if (packer === undefined || !this.locate(found, runPieces)) return false
     packer.begin()
     const { physicalOffsets, queueOffsets, sizesBytes } = found
     for (let at = 0; at < found.count; at++) {
       packer.expect(physicalOffsets[at]!, queueOffsets[at]!, sizesBytes[at]!)
     }
-    const sources = [this.#arena.bytes, this.#recent.memory, this.#reads.memory]
     const { values } = runPieces
     for (let at = 0; at < 3 * runPieces.count; at += 3) {
-      packer.add(sources[values[at]!] as Buffer, values[at + 1]!, values[at + 2]!)
+      packer.add(values[at]!, values[at + 1]!, values[at + 2]!)
     }
     const name = Buffer.from(topic)
     if (!packer.pack(queueId, name, 0, name.length)) return false

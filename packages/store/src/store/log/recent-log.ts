@@ -42,10 +42,10 @@ export interface OfferingQueue {
 export class RecentLog {
   isLeader = false
   /** What its pieces refer to. */
-  readonly memory: Buffer
+  readonly #memory: Buffer
   readonly #arena: LogArena
   readonly #clock: Clock
-  /** The part of `memory` behind `#extents`. */
+  /** The part of `#memory` behind `#extents`. */
   readonly #bytes: Buffer
   /** A ring, in the order of the log. */
   readonly #extents: Float64Array
@@ -69,8 +69,8 @@ export class RecentLog {
     this.#maxExtents = Math.floor(sizeBytes / BYTES_PER_EXTENT)
     this.#extents = new Float64Array(memory, 0, this.#maxExtents * EXTENT_FIELDS)
     const { byteLength } = this.#extents
-    this.memory = Buffer.from(memory, 0, sizeBytes)
-    this.#bytes = this.memory.subarray(byteLength)
+    this.#memory = Buffer.from(memory, 0, sizeBytes)
+    this.#bytes = this.#memory.subarray(byteLength)
   }
 
   get usedBytes(): number {
@@ -114,7 +114,7 @@ export class RecentLog {
     if (target === undefined) return true
     const inRing = ((extents[at + 1] as number) % this.#bytes.length) + inExtent
     const start = this.#bytes.byteOffset + inRing
-    passRange(Source.RECENT, this.memory, start, start + sizeBytes, target, targetOffset)
+    passRange(Source.RECENT, this.#memory, start, start + sizeBytes, target, targetOffset)
     return true
   }
 

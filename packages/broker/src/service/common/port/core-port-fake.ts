@@ -14,6 +14,15 @@ import {
 import type { MembershipChange } from '@ringledger/consensus'
 import type { RaftGroupView } from '@ringledger/engine/internal'
 import {
+  ARENA_AT,
+  allocateWorkMemory,
+  MessagePacker,
+  openWorkModule,
+  PACK_AREA_BYTES,
+  type SharedMemory,
+  type WorkModule,
+} from '@ringledger/hot-path'
+import {
   decodeCommand,
   encodeCommand,
   patchMessage,
@@ -37,7 +46,6 @@ import {
 } from '../../../shared/core-port-api.ts'
 import {
   type Delivery,
-  type DeliverySources,
   maxDeliveryBytes,
   readDelivery,
   writeDelivery,
@@ -70,6 +78,9 @@ interface Uncommitted {
   readonly onDone: (result: AppendResult) => void
 }
 
+/** All ports share it, because each memory reserves gigabytes of addresses. */
+let packerWork: WorkModule | undefined
+
 export class FakeCorePort implements CorePort {
   readonly arena: LogArena
   readonly published: Map<string, PublishedTopic> = new Map()
@@ -95,10 +106,11 @@ export class FakeCorePort implements CorePort {
   takesDeliveries = true
   /** The memory that a client may take for the plain bodies of a delivery. */
   allowedPlainBytes: number = Number.POSITIVE_INFINITY
-  /** The memory of the broker thread's caches. */
-  cacheBytes: Buffer = Buffer.alloc(0)
+  /** The memory of pieces, by `Source`. */
+  readonly sources: [arena: Buffer, recent: Buffer, cache: Buffer]
+  readonly packer: MessagePacker
   /** Called between the broker thread's decision and the copy. */
-  beforeDelivery: (sources: DeliverySources, pieces: Pieces) => void = () => {}
+  beforeDelivery: (sources: readonly Buffer[], pieces: Pieces) => void = () => {}
   /** The same for a pop. */
   beforePopped: (popped: PoppedFrame) => void = () => {}
   readonly preparer: RemotingPreparer = new RemotingPreparer()
@@ -132,6 +144,9 @@ export class FakeCorePort implements CorePort {
     this.#clock = clock
     this.arena = new LogArena(LogArena.allocate({ sizeBytes, maxEntryBytes: MAX_ENTRY_BYTES }))
     this.arena.reset(0)
+    this.sources = [this.arena.bytes, Buffer.alloc(0), Buffer.alloc(0)]
+    packerWork ??= openWorkModule(allocateWorkMemory(PACK_AREA_BYTES) as SharedMemory)
+    this.packer = new MessagePacker(packerWork, ARENA_AT, this.sources)
   }
 
   get pending(): boolean {
@@ -171,20 +186,18 @@ export class FakeCorePort implements CorePort {
     const bytes = Buffer.alloc(maxDeliveryBytes(delivery, pieces))
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
     const frame = bytes.subarray(0, writeDelivery(bytes, view, 0, delivery, pieces))
-    const sources = [this.arena.bytes, Buffer.alloc(0), this.cacheBytes] as const
     const outbox = this.#outboxOf(delivery.connectionId)
-    this.beforeDelivery(sources, pieces)
-    const isSent = writeDeliveryResponse({ bytes, view }, 0, sources, outbox) > 0
+    this.beforeDelivery(this.sources, pieces)
+    const isSent = writeDeliveryResponse({ bytes, view }, 0, this.packer, outbox) > 0
     this.deliveries[isSent ? 'sent' : 'returned'] += 1
     if (!isSent) this.#events.push((events) => events.onDeliveryReturned(readDelivery(frame)))
   }
 
   sendPopped(connectionId: number, frame: Buffer, sizeBytes: number): void {
     const popped = readPoppedFrame(Buffer.from(frame.subarray(0, sizeBytes)), 0)
-    const sources = [this.arena.bytes, Buffer.alloc(0), this.cacheBytes] as const
     this.beforePopped(popped)
     const sink = { outbox: this.#outboxOf(connectionId) }
-    const isSent = writePoppedResponse(popped, sources, sink, this.allowedPlainBytes) > 0
+    const isSent = writePoppedResponse(popped, this.packer, sink, this.allowedPlainBytes) > 0
     this.deliveries[isSent ? 'sent' : 'returned'] += 1
     if (!isSent) this.#events.push((events) => events.onPoppedReturned(connectionId, popped))
   }
