@@ -6,11 +6,12 @@ import { runAdmin } from './cluster-fake.ts'
 
 /** Runs mqadmin in a new process. Returns its output, and the sources that it has loaded. */
 async function runAlone(argv) {
+  const url = import.meta.resolve('./on-demand.ts')
   const program = `
     const loaded = []
     const load = (url, context, next) => (loaded.push(url), next(url, context))
     process.getBuiltinModule('node:module').registerHooks({ load })
-    const { mqadminOnDemand } = await import(${JSON.stringify(import.meta.resolve('./on-demand.ts'))})
+    const { mqadminOnDemand } = await import(${JSON.stringify(url)})
     let out = ''
     const sink = { write: (text) => (out += text) }
     const code = await mqadminOnDemand(${JSON.stringify(argv)}, { stdout: sink, stderr: sink }, {})
