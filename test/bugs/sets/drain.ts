@@ -71,6 +71,18 @@ export const DRAIN: Bug[] = bugSet('drain', { oracle: 'test', test: TRIALS, seed
     edits: [[`${GROUPS}/members/roster.ts`, 'ms < ROSTER_LISTED_MS ? id : []', '[]']],
   },
   {
+    name: 'abandoned-queue-overlooked',
+    breaks: 'a Java consumer that dies in a transfer keeps its queues for 40 s',
+    failure: /keeps its queues/,
+    edits: [[`${GROUPS}/members/roster.ts`, 'entry.silentSinceMs = sinceMs', '']],
+  },
+  {
+    name: 'silence-is-death',
+    breaks: 'a transfer moves the queues of a consumer group with an idle Java consumer',
+    failure: /queues move/,
+    edits: [[`${GROUPS}/members/seen-commits.ts`, 'nowMs >= this.#fromMs', 'false']],
+  },
+  {
     name: 'reset-is-exit',
     breaks: 'a leader forgets the consumer whose connection it has drained',
     test: [ROSTER_TEST, 'the reset of a drain'],

@@ -1,10 +1,10 @@
 /**
  * Go consumers during planned changes that are hard on a drain or a roster: idle connections
  * through a follower, a slow broker thread, a leader that has just started. Owns the promise that
- * no message waits for more than 5 s, and that a Java consumer which then dies with the leader
- * loses its queues after 15 s.
+ * no message waits for more than 5 s, and that a Java consumer which then dies in a transfer or
+ * with the leader loses its queues after 15 s, while live ones keep theirs.
  */
-import { RequestCode, ResponseCode, RocketMqVersion } from '@ringledger/protocol'
+import { RequestCode, ResponseCode } from '@ringledger/protocol'
 import type { BrokerGroup } from '../broker/broker-group.ts'
 import { awaitNoProblem } from '../broker/environment.ts'
 import { ROUTED } from '../broker/history.ts'
@@ -13,11 +13,11 @@ import { createGroup, createTopic, plainSend } from '../broker/operator.ts'
 import { pick } from '../broker/settings.ts'
 import { scenarioOf, World } from '../broker/world.ts'
 import { SimClient } from '../clients/client.ts'
-import { consumerHeartbeat } from '../clients/push-consumer.ts'
 import { Ending } from '../ending.ts'
 import { ensure } from '../failure.ts'
 import { sendRequest } from '../requests.ts'
 import { CLIENT_IDS, FEED, GoConsumer, GROUP } from './go-consumer.ts'
+import { JavaConsumer } from './java-consumer.ts'
 
 const FIRST_SEED = 500_000
 export const FEATURES = ['address'] as const
@@ -27,10 +27,11 @@ const STALL_MS = 650
 /** Until then nothing is sent to the consumers, whose connections may thus be silent. */
 const SILENCE_MS = 1_000
 
-/** docs/design/group-address.md: "After a leader's crash it has 15 s". */
+/** docs/design/group-address.md: "It has 15 s if its whole consumer group runs Java 5.2". */
 const DEAD_MS = 15_000
 /** Until a follower notices the crash. */
 const NOTICE_MS = 2_000
+const HEARTBEAT_MS = 30_000
 
 /** The nth seed with a group address and three replicas. */
 export function seedOf(number: number): number {
@@ -65,26 +66,59 @@ export async function runTrial(number: number, print?: (line: string) => void): 
       await probe(group, feeder, consumers, `${ROUTED}${change}`)
     }
     group.phase = 'idle'
+    await transferWithConsumers(group, feeder)
     await crashWithConsumer(group, feeder)
   })
+}
+
+/**
+ * In `Dying`, a consumer with a queue is killed before it has reconnected. In `Living` none is, but
+ * one has no queue and stays silent, and one keeps using the former leader's own address.
+ */
+async function transferWithConsumers(group: BrokerGroup, admin: SimClient): Promise<void> {
+  const { loop, random, scenario } = group
+  const former = `${group.leader?.host.address}:10911`
+  for (const name of ['Dying', 'Living']) await admin.insist(createGroup(name))
+  const [dying, ...living] = [
+    new JavaConsumer(group, 'dying', 'Dying', scenario.groupAddress, 0),
+    new JavaConsumer(group, 'survivor', 'Dying', scenario.groupAddress, 1),
+    new JavaConsumer(group, 'moving', 'Living', scenario.groupAddress, 0),
+    new JavaConsumer(group, 'staying', 'Living', former, 1),
+    new JavaConsumer(group, 'idle', 'Living', scenario.groupAddress),
+  ]
+  await loop.pass(6_000 + random() * 5_000)
+  await elect(group, admin, followerOf(group))
+  const endMs = loop.nowMs
+  await loop.pass(random() * 400)
+  await dying.kill()
+  for (; loop.nowMs < endMs + HEARTBEAT_MS; await loop.pass(1_000)) {
+    const listed = [
+      ...(await listedIn(group, admin, 'Dying')),
+      ...(await listedIn(group, admin, 'Living')),
+    ]
+    for (const { name } of living) ensure(listed.includes(name), `queues move away from ${name}`)
+    const isOverdue = loop.nowMs > endMs + DEAD_MS + NOTICE_MS
+    ensure(!isOverdue || !listed.includes('dying'), 'a dead Java consumer keeps its queues')
+  }
+  for (const consumer of living) await consumer.kill()
+}
+
+async function listedIn(group: BrokerGroup, admin: SimClient, name: string): Promise<string[]> {
+  await awaitNoProblem(group.loop, () => (group.leader ? undefined : 'there is no leader'))
+  const request = { code: RequestCode.GET_CONSUMER_LIST_BY_GROUP, ext: { consumerGroup: name } }
+  const response = await admin.ask(request, '', `${group.leader?.host.address}:10911`)
+  ensure(response !== undefined, 'no leader lists the consumers')
+  return response.code === ResponseCode.SUCCESS ? JSON.parse(`${response.body}`).consumerIdList : []
 }
 
 async function crashWithConsumer(group: BrokerGroup, admin: SimClient): Promise<void> {
   const { loop } = group
   const leader = group.leader as SimNode
-  const dying = new SimClient(group, 'java')
-  Object.assign(dying, { language: 'JAVA', version: RocketMqVersion.V5_2_0 })
   await admin.insist(createGroup('Java'))
-  const heartbeat = consumerHeartbeat(dying.name, { group: 'Java', topics: [FEED] })
-  await dying.ask(heartbeat, '', `${leader.host.address}:10911`)
+  const dying = new JavaConsumer(group, 'java', 'Java', `${leader.host.address}:10911`)
   await loop.pass(SILENCE_MS)
   leader.stop(Ending.kill, Number.POSITIVE_INFINITY)
-  const request = { code: RequestCode.GET_CONSUMER_LIST_BY_GROUP, ext: { consumerGroup: 'Java' } }
-  const isListed = async (): Promise<boolean> => {
-    const response = await admin.ask(request, '', `${group.leader?.host.address}:10911`)
-    ensure(response !== undefined, 'no leader lists the consumers')
-    return response.code === ResponseCode.SUCCESS
-  }
+  const isListed = async () => (await listedIn(group, admin, 'Java')).includes(dying.name)
   await loop.pass(DEAD_MS - NOTICE_MS)
   ensure(await isListed(), 'queues move before a Java consumer can reconnect')
   await loop.pass(2 * NOTICE_MS)

@@ -33,6 +33,7 @@ import { ExpiredPops } from './consuming/backlog/expired-pops.ts'
 import { LaneKeeper } from './consuming/derived/lane-keeper.ts'
 import { BroadcastReaders } from './consuming/derived/readers.ts'
 import { GroupExpiry } from './consuming/groups/group-expiry.ts'
+import { AbandonedQueues } from './consuming/groups/members/abandoned-queues.ts'
 import { RetryTopics } from './consuming/groups/members/retry-topics.ts'
 import { RosterLog } from './consuming/groups/members/roster-log.ts'
 import { InitialOffsets } from './consuming/groups/offsets/initial-offsets.ts'
@@ -139,6 +140,7 @@ export function brokerServices(context: WholeContext, report: BrokerReport): Bro
     ...statistics(context, delayedRetries),
     new ClientExpiry(context),
     new DeletedNames(context),
+    new AbandonedQueues(context),
     new RosterLog(context),
     context.rebalanceNotifier,
     orderTopics,

@@ -16,6 +16,8 @@ export const PULL_TIMEOUT_MS = 10_000
 export const LONG_POLL_TIMEOUT_MS = 30_000
 /** Remoting clients send their heartbeats and refresh their routes at this interval. */
 export const CLIENT_REFRESH_MS = 30_000
+/** They commit the offsets of all their queues at this interval, changed or not. */
+const OFFSET_COMMIT_MS = 5_000
 /** Apache's broker keeps a queue's lock for this long, and clients rely on that. */
 export const LOCK_LIFE_MS = 60_000
 
@@ -123,7 +125,7 @@ export const ROSTER_LISTED_MS: number = CLIENT_REFRESH_MS + 10_000
 /**
  * The same after a leader's crash, if it sends a heartbeat on each new connection. With queues in
  * this broker group it connects within 5 s, to commit its offsets. Without any it may take 30 s,
- * so a planned change, which must move no queue elsewhere, keeps the long wait.
+ * so a planned change keeps the long wait, unless a queue gets no commits.
  */
 export const ROSTER_ANNOUNCED_MS = 15_000
 /** Its subscriptions outlast two heartbeats: Go omits one if any replica in its route is down. */
@@ -161,6 +163,11 @@ const ORDER: readonly (readonly [string, ...number[]])[] = [
   ['a port outlasts its routes', CLIENT_REFRESH_MS, RELAY_FORGETS_GROUP_MS],
   ['heartbeats keep a connection', ABSENT_CLIENT_MS, BROKER_IDLE_MS, FORWARDED_IDLE_MS],
   ['queues wait for a heartbeat', ROSTER_ANNOUNCED_MS, CLIENT_REFRESH_MS, ROSTER_LISTED_MS],
+  [
+    'a queue waits for two commits',
+    SPLICED_DRAIN_LIMIT_MS + 2 * OFFSET_COMMIT_MS,
+    ROSTER_ANNOUNCED_MS,
+  ],
   ['subscriptions wait for two', ROSTER_LISTED_MS, 2 * CLIENT_REFRESH_MS, ROSTER_KEPT_MS],
 ]
 

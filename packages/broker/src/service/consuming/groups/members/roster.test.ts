@@ -1,6 +1,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { ROSTER_ANNOUNCED_MS, ROSTER_KEPT_MS, ROSTER_LISTED_MS } from '@ringledger/network'
+import {
+  DRAIN_LIMIT_MS,
+  ROSTER_ANNOUNCED_MS,
+  ROSTER_KEPT_MS,
+  ROSTER_LISTED_MS,
+} from '@ringledger/network'
 import { decodeMessage, RequestCode, ResponseCode, RocketMqVersion } from '@ringledger/protocol'
 import { decodeStateRecord, defaultTopicConfig, STATE_TOPIC } from '@ringledger/store/state'
 import { PROGRESS_REPORTED } from '../../../../shared/core-port-api.ts'
@@ -175,6 +180,66 @@ for (const [who, clients, isCrash, listedMs] of [
     assert.deepEqual(listed(follower), ['one', 'two'])
     follower.advance(1)
     assert.deepEqual([listed(follower), notified(follower)], [['one'], [2]])
+  })
+}
+
+function commit(broker, queueId) {
+  const ext = { consumerGroup: 'G', topic: 'T', queueId: `${queueId}`, commitOffset: '0' }
+  broker.request({ code: RequestCode.UPDATE_CONSUMER_OFFSET, ext })
+}
+
+/** After a transfer: `one` has connected and commits queue 0, and `two` has had queue 1. */
+function transferred(t, { client = JAVA, groupAddress = '10.0.0.9:10901', topic } = {}) {
+  const [leader, follower] = [replica(t).lead(1), replica(t, { groupAddress })]
+  heartbeat(leader, 2, 'one', { client })
+  heartbeat(leader, 3, 'two', { client })
+  follower.writeRecord({ kind: 'topic', config: defaultTopicConfig('T', 2) })
+  follower.writeRecord({ kind: 'offsets', entries: [0, 1].map((id) => ['T', 'G', id, 0]) })
+  follower.writeRecord({ kind: 'topic', config: { ...defaultTopicConfig('T', 2), ...topic } })
+  replicate(leader, follower)
+  heartbeat(follower.lead(2), 2, 'one', { client })
+  return follower
+}
+
+function consumeAsOne(broker, forMs) {
+  broker.advance(forMs - 1_000)
+  commit(broker, 0)
+  broker.advance(1_000)
+}
+
+test('after a transfer, a queue without commits ends the wait as a crash does', (t) => {
+  const [leader, third] = [transferred(t), replica(t)]
+  leader.advance(DRAIN_LIMIT_MS)
+  commit(leader, 1)
+  consumeAsOne(leader, ROSTER_ANNOUNCED_MS - DRAIN_LIMIT_MS - 1)
+  notified(leader)
+  assert.deepEqual(listed(leader), ['one', 'two'])
+  leader.advance(1)
+  assert.deepEqual([listed(leader), notified(leader)], [['one'], [2]])
+  third.follow(2)
+  replicate(leader, third)
+  assert.deepEqual(listed(third.lead(3)), ['one'])
+})
+
+function setPop(broker) {
+  const body = JSON.stringify({ topic: 'T', consumerGroup: 'G', mode: 'POP' })
+  broker.request({ code: RequestCode.SET_MESSAGE_REQUEST_MODE, body })
+}
+
+for (const [why, options, meanwhile] of [
+  ['its commits are forwarded', {}, (broker) => commit(broker, 1)],
+  ['its consumer group pops', {}, setPop],
+  ['its queue was removed', { topic: { readQueueNums: 1 } }],
+  ['its topic is not readable', { topic: { perm: 2 } }],
+  ['it runs Java 5.1', { client: OLD_JAVA }],
+  ['there is no group address', { groupAddress: '' }],
+]) {
+  test(`after a transfer, a silent consumer stays listed if ${why}`, (t) => {
+    const leader = transferred(t, options)
+    consumeAsOne(leader, 5_000)
+    meanwhile?.(leader)
+    consumeAsOne(leader, ROSTER_LISTED_MS - 5_000 - 1)
+    assert.deepEqual(listed(leader), ['one', 'two'])
   })
 }
 

@@ -11,6 +11,7 @@ import { ROSTER_ANNOUNCED_MS, ROSTER_KEPT_MS, ROSTER_LISTED_MS } from '@ringledg
 import type { RosterClient, RosterFilter, RosterRow, RosterRows } from '@ringledger/store/state'
 import type { RoleView } from '../../../common/context/role.ts'
 import type { Consumer, ConsumerGroup, SubscriptionReport } from './consumer-groups.ts'
+import { SeenCommits } from './seen-commits.ts'
 import {
   filterSubscription,
   isTagExpression,
@@ -24,7 +25,7 @@ const ITEM_BYTES = 200
 
 interface Entry {
   /** Monotonic. Infinity: the consumer is connected to the leader of `term`. */
-  readonly silentSinceMs: number
+  silentSinceMs: number
   /** Of the leader that reported it; undefined if this replica has seen the consumer itself. */
   readonly term: number | undefined
   /** It sends a heartbeat on each new connection. */
@@ -51,6 +52,8 @@ export interface Expiry {
 export class Roster {
   /** While this replica serves: the consumer groups whose row its followers lack. */
   readonly changed: Set<string> = new Set()
+  /** Early in a term, for `AbandonedQueues`. */
+  readonly commits: SeenCommits = new SeenCommits()
   /** Monotonic time at which `expire` has work. */
   dueMs: number = Number.POSITIVE_INFINITY
   readonly #clock: Clock
@@ -69,7 +72,7 @@ export class Roster {
     this.#role = role
   }
 
-  groups(): Iterable<string> {
+  groups(): IterableIterator<string> {
     return this.#listings.keys()
   }
 
@@ -185,6 +188,17 @@ export class Roster {
     this.#listings.set(name, { entries, messageModel, filters, reachesReplicas, report: undefined })
     this.#sizeBytes += addedBytes
     this.#plan(entry)
+  }
+
+  /** Ends the wait for the consumers that would have announced themselves, as after a crash. */
+  unlistOverdue(group: string): void {
+    const sinceMs = this.#clock.monotonicMs() - ROSTER_LISTED_MS
+    for (const entry of this.#listings.get(group)?.entries.values() ?? []) {
+      if (!entry.announcesItself || this.#silentSinceMs(entry) <= sinceMs) continue
+      entry.silentSinceMs = sinceMs
+      this.#plan(entry)
+      this.onChange(group)
+    }
   }
 
   /** False: it was not in the roster. */

@@ -152,8 +152,9 @@ export const handleUpdateOffset: Handler = ({ ext, ticket, version }, context) =
   if (context.consumers.registered(group) === undefined) requireOffsetsOnBroker(context, group)
   requireOffsetCapacity(context, topic, group)
   if (offset < 0) throw invalid('the offset is negative')
-  if (repeatsHandBack({ topic, group, queueId }, offset, context)) return SUCCESS
   const nowMs = context.clock.monotonicMs()
+  context.consumers.roster.commits.note(topic, group, queueId, nowMs)
+  if (repeatsHandBack({ topic, group, queueId }, offset, context)) return SUCCESS
   context.consumers.readModes.notePull(topic, group, queueId, nowMs)
   const queue = { topic, group, queueId }
   if (
