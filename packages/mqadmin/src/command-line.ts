@@ -79,7 +79,7 @@ export function newProgram(io: AdminIo): Command {
 
 export function addCommand(
   program: Command,
-  { name, summary, options, example, run }: AdminCommand,
+  { name, summary, options, example: exampleWords, run }: AdminCommand,
   io: AdminIo & { exitWith(code: number): void },
   environment: Environment,
 ): void {
@@ -94,7 +94,7 @@ export function addCommand(
   )
   command.option('--tls', 'use TLS, like JAVA_OPT=-Dtls.enable=true')
   for (const option of options) addOption(command, option)
-  command.addHelpText('after', `\nExample:\n  mqadmin ${example}`)
+  command.addHelpText('after', `\nExample:\n  mqadmin ${exampleWords}`)
   command.allowExcessArguments(false)
   command.action(async (given: SharedOptions) => {
     const isApache = wantsApacheOutput(environment) && given.json !== true
