@@ -30,7 +30,7 @@ export class ColdReads {
   readonly #clock: Clock
   readonly #thresholdOf: (group: string) => number | undefined
   readonly #accountOf: (name: string) => string
-  /** The one that has read last is last. */
+  /** In the order of the periods in which they have last read. */
   readonly #readers = new Map<string, ColdReader>()
 
   /** `accountOf`: the consumer group under whose name and threshold a consumer's reads count. */
@@ -52,9 +52,14 @@ export class ColdReads {
     const group = this.#accountOf(name)
     const wallMs = this.#clock.wallMs()
     const reader = this.#readers.get(group) ?? newReader(wallMs)
-    setNewest(this.#readers, group, reader, MAX_GROUPS)
-    reader.periodBytes = this.periodBytesOf(reader) + sizeBytes
-    reader.period = this.#period
+    const period = this.#period
+    // Moving a group costs more than all the rest, and the order only decides who is forgotten.
+    if (reader.period !== period) {
+      setNewest(this.#readers, group, reader, MAX_GROUPS)
+      reader.period = period
+      reader.periodBytes = 0
+    }
+    reader.periodBytes += sizeBytes
     reader.totalBytes += sizeBytes
     reader.lastMs = wallMs
     const thresholdBytes = this.#followThreshold(group, reader)
@@ -96,7 +101,7 @@ function newReader(firstMs: number): ColdReader {
   return {
     totalBytes: 0,
     periodBytes: 0,
-    period: 0,
+    period: Number.NaN,
     firstMs,
     lastMs: 0,
     spentUntilMs: Number.NEGATIVE_INFINITY,

@@ -16,19 +16,16 @@ const MAX_WINDOW_UNITS = 4_096
 const PERIOD_MS = 2_000
 const MAX_READERS = 16_384
 const MAX_EXTENT_WASTE = 2
+/** For dense windows. The rest has what was read last, for the queues that are further behind. */
+const EXTENTS_AHEAD_SHARE = 1 / 2
 /** Each window has a partly used extent at both ends. */
 const MIN_SLOTS = 4
 
-/** The messages of the window that is being filled. */
-const wanted = {
-  physicalOffsets: new Float64Array(MAX_WINDOW_UNITS),
-  queueOffsets: new Float64Array(MAX_WINDOW_UNITS),
-  sizesBytes: new Int32Array(MAX_WINDOW_UNITS),
-  count: 0,
+interface TagSelector {
+  mayMatch(tagsCode: number): boolean
 }
 
-type IsWanted = ((tagsCode: number) => boolean) | undefined
-type Queue = Pick<ConsumeQueue, 'topic' | 'queueId' | 'read'>
+type Queue = Pick<ConsumeQueue, 'read'>
 
 interface Window {
   /** Where the reader continues, and the end of what was fetched for it. */
@@ -37,14 +34,77 @@ interface Window {
   units: number
   /** What one unit takes of the cache, with the unwanted bytes that are read along with it. */
   unitBytes: number
+  /** It was last filled with extents. */
+  isDense: boolean
 }
+
+/** The windows of the readers that came in one period. */
+class Windows {
+  size = 0
+  readonly #byQueue = new Map<Queue, Map<string, Window>>()
+
+  get(queue: Queue, group: string): Window | undefined {
+    return this.#byQueue.get(queue)?.get(group)
+  }
+
+  add(queue: Queue, group: string, window: Window): void {
+    this.#byQueue.getOrInsertComputed(queue, () => new Map()).set(group, window)
+    this.size += 1
+  }
+
+  take(queue: Queue, group: string): Window | undefined {
+    const window = this.get(queue, group)
+    if (this.#byQueue.get(queue)?.delete(group)) this.size -= 1
+    return window
+  }
+}
+
+/** The messages with which a window is being filled. */
+class WantedMessages {
+  readonly physicalOffsets = new Float64Array(MAX_WINDOW_UNITS)
+  readonly queueOffsets = new Float64Array(MAX_WINDOW_UNITS)
+  readonly sizesBytes = new Int32Array(MAX_WINDOW_UNITS)
+  count = 0
+  /** Behind the last unit that was visited, and behind the last message. */
+  endOffset = 0
+  endPosition = 0
+  /** What they would take as pages. */
+  pagesBytes = 0
+  #maxBytes = 0
+  #selector: TagSelector | undefined
+
+  clear(offset: number, maxBytes: number, selector: TagSelector | undefined): void {
+    this.count = this.pagesBytes = 0
+    this.endOffset = offset
+    this.endPosition = Number.NEGATIVE_INFINITY
+    this.#maxBytes = maxBytes
+    this.#selector = selector
+  }
+
+  readonly visit: UnitVisitor = (queueOffset, physicalOffset, sizeBytes, tagsCode) => {
+    const gapBytes = physicalOffset - this.endPosition
+    if (gapBytes >= 0 && this.#selector?.mayMatch(tagsCode) !== false) {
+      const extraBytes = gapBytes <= MAX_GAP_PAGES * PAGE_BYTES ? gapBytes : PAGE_BYTES
+      if (this.pagesBytes + sizeBytes + extraBytes > this.#maxBytes) return false
+      this.pagesBytes += sizeBytes + extraBytes
+      this.endPosition = physicalOffset + sizeBytes
+      this.physicalOffsets[this.count] = physicalOffset
+      this.sizesBytes[this.count] = sizeBytes
+      this.queueOffsets[this.count++] = queueOffset
+    }
+    this.endOffset = queueOffset + 1
+    return true
+  }
+}
+
+const wanted = new WantedMessages()
 
 export class ReadAhead {
   readonly #reads: Reads
   readonly #reader: MessageReader
   readonly #clock: Clock
-  #windows = new Map<string, Window>()
-  #earlier = new Map<string, Window>()
+  #windows = new Windows()
+  #earlier = new Windows()
   #periodEndMs = 0
 
   constructor(reads: Reads, reader: MessageReader, clock: Clock) {
@@ -55,14 +115,14 @@ export class ReadAhead {
 
   /** Whether `group` has been behind in the queue lately. */
   knows(queue: Queue, group: string): boolean {
-    return this.#find(queue, group) !== undefined
+    return (this.#windows.get(queue, group) ?? this.#earlier.get(queue, group)) !== undefined
   }
 
-  /** `group` has read the units [from, to). `isWanted` tells by its tag what it will skip. */
-  advance(queue: Queue, group: string, from: number, to: number, isWanted?: IsWanted): void {
-    const window = this.#windowOf(keyOf(queue, group))
+  /** `group` has read the units [from, to). `selector` tells by its tag what it will skip. */
+  advance(queue: Queue, group: string, from: number, to: number, selector?: TagSelector): void {
+    const window = this.#windowOf(queue, group)
     const readers = this.#windows.size + this.#earlier.size
-    const maxBytes = Math.min(MAX_WINDOW_BYTES, this.#reads.aheadBytes / readers)
+    const maxBytes = Math.min(MAX_WINDOW_BYTES, this.#budgetBytesOf(window) / readers)
     if (from < window.nextOffset || from > window.endOffset) {
       window.units = 0
       window.endOffset = to
@@ -74,38 +134,31 @@ export class ReadAhead {
     // Filling half of the window at a time makes larger reads.
     if (2 * (window.endOffset - to) >= window.units) return
     try {
-      this.#reads.prefetch(() => this.#fill(queue, window, maxBytes, isWanted))
+      this.#reads.prefetch(() => this.#fill(queue, window, maxBytes, selector))
     } catch (error) {
       // The reader gets this error when it comes to these units.
       if (!(error instanceof LedgerError)) throw error
     }
   }
 
-  #fill(queue: Queue, window: Window, maxBytes: number, isWanted: IsWanted): void {
+  /** For all readers together. What extents cannot take goes to pages. */
+  #budgetBytesOf({ isDense }: Window): number {
+    const { aheadBytes, extents } = this.#reads
+    if (!isDense || extents === undefined) return aheadBytes
+    return Math.max(aheadBytes, extents.slotCount * extents.extentBytes * EXTENTS_AHEAD_SHARE)
+  }
+
+  #fill(queue: Queue, window: Window, maxBytes: number, selector?: TagSelector): void {
     const start = window.endOffset
-    let end = start
-    let totalBytes = 0
-    let lastEnd = Number.NEGATIVE_INFINITY
-    wanted.count = 0
-    const visit: UnitVisitor = (queueOffset, physicalOffset, sizeBytes, tagsCode) => {
-      if (isWanted?.(tagsCode) !== false && physicalOffset >= lastEnd) {
-        const gapBytes = physicalOffset - lastEnd
-        const extraBytes = gapBytes <= MAX_GAP_PAGES * PAGE_BYTES ? gapBytes : PAGE_BYTES
-        if (totalBytes + sizeBytes + extraBytes > maxBytes) return false
-        totalBytes += sizeBytes + extraBytes
-        lastEnd = physicalOffset + sizeBytes
-        wanted.physicalOffsets[wanted.count] = physicalOffset
-        wanted.sizesBytes[wanted.count] = sizeBytes
-        wanted.queueOffsets[wanted.count++] = queueOffset
-      }
-      end = queueOffset + 1
-      return true
-    }
+    wanted.clear(start, maxBytes, selector)
     // The units that are in memory count, even if later ones are missing.
-    orWhenPending(0, () => queue.read(start, window.nextOffset + window.units - start, visit))
-    if (end > start) window.unitBytes = Math.max(1, totalBytes / (end - start))
-    const spanBytes = wanted.count === 0 ? 0 : lastEnd - (wanted.physicalOffsets[0] as number)
-    let fetched = this.#isDense(spanBytes, totalBytes) ? this.#reader.readExtents(wanted) : 0
+    orWhenPending(0, () =>
+      queue.read(start, window.nextOffset + window.units - start, wanted.visit),
+    )
+    let end = wanted.endOffset
+    if (end > start) window.unitBytes = Math.max(1, wanted.pagesBytes / (end - start))
+    if (wanted.count > 0) window.isDense = this.#isDense(wanted)
+    let fetched = window.isDense ? this.#reader.readExtents(wanted) : 0
     for (; fetched < wanted.count; fetched++) {
       const physicalOffset = wanted.physicalOffsets[fetched] as number
       if (this.#reader.readAhead(physicalOffset, wanted.sizesBytes[fetched] as number)) continue
@@ -118,48 +171,30 @@ export class ReadAhead {
   }
 
   /** Whether extents would have little more than the pages, and each reader has several slots. */
-  #isDense(spanBytes: number, pagesBytes: number): boolean {
+  #isDense({ physicalOffsets, endPosition, pagesBytes }: WantedMessages): boolean {
+    const spanBytes = endPosition - (physicalOffsets[0] as number)
     const { extents } = this.#reads
     if (extents === undefined || spanBytes < extents.extentBytes) return false
     const readers = this.#windows.size + this.#earlier.size
     return spanBytes <= MAX_EXTENT_WASTE * pagesBytes && extents.slotCount >= MIN_SLOTS * readers
   }
 
-  #find(queue: Queue, group: string): Window | undefined {
-    const key = keyOf(queue, group)
-    return this.#windows.get(key) ?? this.#earlier.get(key)
-  }
-
-  #windowOf(key: string): Window {
+  #windowOf(queue: Queue, group: string): Window {
     const nowMs = this.#clock.monotonicMs()
     if (nowMs >= this.#periodEndMs || this.#windows.size >= MAX_READERS) {
-      this.#earlier = nowMs < this.#periodEndMs + PERIOD_MS ? this.#windows : new Map()
-      this.#windows = new Map()
+      this.#earlier = nowMs < this.#periodEndMs + PERIOD_MS ? this.#windows : new Windows()
+      this.#windows = new Windows()
       this.#periodEndMs = nowMs + PERIOD_MS
     }
-    let window = this.#windows.get(key)
+    let window = this.#windows.get(queue, group)
     if (window === undefined) {
-      window = this.#earlier.get(key) ?? newWindow()
-      this.#earlier.delete(key)
-      this.#windows.set(key, window)
+      window = this.#earlier.take(queue, group) ?? newWindow()
+      this.#windows.add(queue, group, window)
     }
     return window
   }
 }
 
-/** A new string must be hashed for its lookup, and a reader often comes many times in a row. */
-const last = { topic: '', group: '', queueId: -1, key: '' }
-
-function keyOf({ topic, queueId }: Queue, group: string): string {
-  if (topic !== last.topic || group !== last.group || queueId !== last.queueId) {
-    last.topic = topic
-    last.group = group
-    last.queueId = queueId
-    last.key = `${topic}@${group}@${queueId}`
-  }
-  return last.key
-}
-
 function newWindow(): Window {
-  return { nextOffset: -1, endOffset: -1, units: 0, unitBytes: 1 }
+  return { nextOffset: -1, endOffset: -1, units: 0, unitBytes: 1, isDense: false }
 }

@@ -26,8 +26,18 @@ export interface Extent {
   sizeBytes: number
   /** In the reader's memory; -1 while it is queued. */
   offset: number
+  /** The extent that was found directly behind it. That may have been unmapped since. */
+  next: Extent | undefined
+  isMapped: boolean
   /** Present during its read. */
   waiters: PageWaiter[] | undefined
+}
+
+/** The bytes [from, to) of the log, which lie together at `offset` of the reader's memory. */
+export interface Span {
+  from: number
+  to: number
+  offset: number
 }
 
 export class ExtentCache {
@@ -41,7 +51,7 @@ export class ExtentCache {
   readonly #slots: (Extent | undefined)[] = []
   #queued: Extent[] = []
   #discarded: Extent[] = []
-  /** The next message is mostly in the same extent. */
+  /** The next message is mostly in the same extent or the next. */
   #last: Extent | undefined
   #hand = 0
 
@@ -87,6 +97,20 @@ export class ExtentCache {
     return true
   }
 
+  /** Shortens the span to the loaded bytes that lie together, and sets their offset. */
+  shorten(file: SegmentFile, span: Span): void {
+    let end = span.from
+    while (end < span.to && end < file.position + file.sizeBytes) {
+      const extent = this.#find(file, end)
+      if (extent === undefined || extent.offset < 0 || extent.waiters !== undefined) break
+      const offset = extent.offset + (span.from - extent.position)
+      if (end > span.from && offset !== span.offset) break
+      span.offset = offset
+      end = extent.position + extent.sizeBytes
+    }
+    span.to = Math.min(span.to, end)
+  }
+
   /**
    * Queues the extent around `position`, and returns where it ends. -1: it reaches beyond
    * `stablePosition`, from where the file may still change, or too many are queued.
@@ -94,9 +118,18 @@ export class ExtentCache {
   request(file: SegmentFile, position: number, stablePosition: number): number {
     const start = this.#startOf(file, position)
     const end = Math.min(start + this.extentBytes, file.position + file.sizeBytes)
-    if (this.#extents.has(start)) return end
+    if (this.#find(file, start) !== undefined) return end
     if (end > stablePosition || 2 * this.#queued.length >= this.slotCount) return -1
-    const extent = { file, position: start, sizeBytes: end - start, offset: -1, waiters: undefined }
+    const sizeBytes = end - start
+    const extent = {
+      file,
+      position: start,
+      sizeBytes,
+      offset: -1,
+      next: undefined,
+      isMapped: true,
+      waiters: undefined,
+    }
     this.#extents.set(start, extent)
     this.#queued.push(extent)
     return end
@@ -113,9 +146,8 @@ export class ExtentCache {
 
   /** Files were deleted, or the log was replaced. Those who wait for a read try again after it. */
   forget(): void {
-    this.#extents.clear()
+    for (const extent of this.#extents.values()) this.#unmap(extent)
     this.#queued = []
-    this.#last = undefined
   }
 
   /** At the end of a round. Neighbours in the queue become one read. */
@@ -176,7 +208,10 @@ export class ExtentCache {
     const last = this.#last
     if (last && position >= last.position && position < last.position + last.sizeBytes) return last
     if (this.#extents.size === 0) return undefined
-    this.#last = this.#extents.get(this.#startOf(file, position))
+    const start = this.#startOf(file, position)
+    const follows = last !== undefined && start === last.position + last.sizeBytes
+    this.#last = follows && last.next?.isMapped ? last.next : this.#extents.get(start)
+    if (follows) last.next = this.#last
     return this.#last
   }
 
@@ -186,7 +221,9 @@ export class ExtentCache {
   }
 
   #unmap(extent: Extent): void {
-    if (this.#extents.get(extent.position) === extent) this.#extents.delete(extent.position)
+    if (extent.isMapped) this.#extents.delete(extent.position)
+    extent.isMapped = false
+    extent.next = undefined
     if (this.#last === extent) this.#last = undefined
   }
 }

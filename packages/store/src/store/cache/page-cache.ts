@@ -72,6 +72,7 @@ export class PageCache {
   readonly #reader: RangeReader
   readonly #flights: ReadsInFlight
   readonly bytes: Buffer
+  readonly view: DataView
   readonly #files = new Map<string, CachedFile>()
   readonly #slots: (Page | undefined)[] = []
   /** By priority. */
@@ -84,6 +85,7 @@ export class PageCache {
     this.#reader = reader
     this.#flights = flights
     this.bytes = reader.bytes
+    this.view = new DataView(this.bytes.buffer, this.bytes.byteOffset, reader.pagesBytes)
     this.slotCount = Math.floor(reader.pagesBytes / PAGE_BYTES)
   }
 
@@ -127,6 +129,17 @@ export class PageCache {
     }
     this.#copyOut(runStart, runEnd, target, targetOffset + done)
     return done
+  }
+
+  /** Where `bytes` has a range that one page has loaded; otherwise {@link MISSING}. */
+  offsetOf(path: string, position: number, sizeBytes: number): number {
+    const number = Math.floor(position / PAGE_BYTES)
+    const from = position - number * PAGE_BYTES
+    const page = this.#files.get(path)?.pages.get(number)
+    if (page?.state !== 'loaded' || page.error !== undefined) return MISSING
+    return from >= page.from && from + sizeBytes <= page.to
+      ? page.slot * PAGE_BYTES + from
+      : MISSING
   }
 
   #copyOut(start: number, end: number, target: ReadTarget | undefined, targetEnd: number): void {

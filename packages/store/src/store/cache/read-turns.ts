@@ -21,6 +21,8 @@ export class ReadWait {
   /** How often it has waited for the bucket, and why one of those reads has failed. */
   remoteSteps = 0
   remoteFailure: Error | undefined
+  /** See `Load.isSelfContained`. */
+  isSelfContained = false
   readonly isUrgent: boolean
   readonly resume: (() => void) | undefined
   readonly #onLoaded: (wait: ReadWait) => void
@@ -43,6 +45,8 @@ export class ReadWait {
 }
 
 export class ReadTurns {
+  /** The last `endRound` has resumed a request that may have given a service work. */
+  hasWokenServices = false
   #turnsLeft = TURNS_PER_ROUND
   #isResuming = false
   /** Ready, with a `resume` and without. */
@@ -78,12 +82,14 @@ export class ReadTurns {
   /** Resumes requests, and finishes those that have had their turn and do not wait again. */
   endRound(finish: (wait: ReadWait) => void): boolean {
     const hasResumed = this.#requests.size > 0
+    this.hasWokenServices = false
     if (!hasResumed && !this.hasRunning) return false
     let left = TURNS_PER_ROUND
     this.#isResuming = true
     for (const wait of this.#requests) {
       this.#requests.delete(wait)
       this.#running.push(wait)
+      this.hasWokenServices ||= !wait.isSelfContained
       wait.resume?.()
       if (--left <= 0) break
     }

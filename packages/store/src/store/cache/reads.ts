@@ -90,6 +90,8 @@ export interface Load<T> {
   fail?(error: unknown): void
   /** For work of the broker itself, which goes before consumers with a backlog. */
   readonly isUrgent?: boolean
+  /** It leaves nothing that a service must do at once. */
+  readonly isSelfContained?: boolean
   /** Present: it must not wait, and `load` throws this error instead. */
   readonly rejection?: (() => Error) | undefined
   /** The connection that waits, for `waitingCountOf`. */
@@ -120,6 +122,8 @@ export class Reads {
   /** What the running attempts have touched: a path each, and position, size and stable bytes. */
   readonly #paths: string[] = []
   readonly #ranges: number[] = []
+  /** The arrays are never shortened, because each attempt would then allocate them anew. */
+  #touchedCount = 0
   /** The running attempt needs it, and it is being read. */
   #awaited: Extent | undefined
   #attempted: ReadWait | undefined
@@ -164,6 +168,11 @@ export class Reads {
   /** After `beginRound`: a service has got what it waited for. */
   get hasReadyServices(): boolean {
     return this.#turns.hasRunning
+  }
+
+  /** After `endRound`: a resumed request may have given a service work. */
+  get hasWokenServices(): boolean {
+    return this.#turns.hasWokenServices
   }
 
   /** Why a read may block at the moment. */
@@ -240,7 +249,7 @@ export class Reads {
   /** `read` must be safe to abort at any read and to repeat. */
   attempt<T>(wait: ReadWait, read: () => T): T | typeof PENDING {
     if (wait.isWaiting) return PENDING
-    const start = this.#paths.length
+    const start = this.#touchedCount
     const outer = this.#awaited
     const outerWait = this.#attempted
     const remoteStart = this.remote.missed.length
@@ -263,7 +272,7 @@ export class Reads {
       if (value !== PENDING || this.#admit(wait, start)) return value
     } finally {
       this.#attempted = outerWait
-      this.#dropRanges(start)
+      this.#touchedCount = start
       this.#awaited = outer
     }
     this.#waits.delete(wait)
@@ -291,18 +300,19 @@ export class Reads {
         load.fail(error)
       }
     })
+    wait.isSelfContained = load.isSelfContained ?? false
     return run()
   }
 
   /** An attempt that nobody waits for. What it misses is fetched if the cache has space. */
   prefetch<T>(read: () => T): T | typeof PENDING {
-    const start = this.#paths.length
+    const start = this.#touchedCount
     const outer = this.#awaited
     const outerWait = this.#attempted
     try {
       this.#attempted = undefined
       const value = this.#run(read)
-      for (let at = start; value === PENDING && at < this.#paths.length; at++) {
+      for (let at = start; value === PENDING && at < this.#touchedCount; at++) {
         const [position = 0, sizeBytes = 0, stableBytes = 0] = this.#rangeAt(at)
         const path = this.#paths[at] as string
         this.readAhead(path, position, sizeBytes, stableBytes)
@@ -311,7 +321,7 @@ export class Reads {
       return value
     } finally {
       this.#attempted = outerWait
-      this.#dropRanges(start)
+      this.#touchedCount = start
       this.#awaited = outer
     }
   }
@@ -362,15 +372,31 @@ export class Reads {
     targetOffset = 0,
   ): number {
     if (this.cache === undefined) return MISSING
-    if (this.#isAttempting) {
-      this.#paths.push(path)
-      this.#ranges.push(position, sizeBytes, stableBytes)
-    }
+    if (this.#isAttempting) this.#touch(path, position, sizeBytes, stableBytes)
     const count = this.cache.copy(path, position, sizeBytes, target, targetOffset)
     if (count !== MISSING || !this.#isAttempting) return count
     this.#hasMissed = true
     if (target !== undefined) throw ABORT
     return MISSING
+  }
+
+  /**
+   * Where `cache.view` has a short range of a file that changes only through this cache. An attempt
+   * writes nothing, so the bytes stay until it ends. {@link MISSING}: the caller must use `read`.
+   */
+  offsetOf(path: string, position: number, sizeBytes: number): number {
+    if (!this.#isAttempting) return MISSING
+    const offset = (this.cache as PageCache).offsetOf(path, position, sizeBytes)
+    if (offset !== MISSING) this.#touch(path, position, sizeBytes, Number.POSITIVE_INFINITY)
+    return offset
+  }
+
+  #touch(path: string, position: number, sizeBytes: number, stableBytes: number): void {
+    const at = this.#touchedCount++
+    this.#paths[at] = path
+    this.#ranges[RANGE_FIELDS * at] = position
+    this.#ranges[RANGE_FIELDS * at + 1] = sizeBytes
+    this.#ranges[RANGE_FIELDS * at + 2] = stableBytes
   }
 
   /** Whether a range can be read without a wait. Asking does not fetch it. */
@@ -424,7 +450,7 @@ export class Reads {
   endRound(): boolean {
     const { cache } = this
     if (cache === undefined) return false
-    assert(!this.#isAttempting && this.#paths.length === 0, 'no attempt outlasts its round')
+    assert(!this.#isAttempting && this.#touchedCount === 0, 'no attempt outlasts its round')
     const hasResumed = this.#turns.endRound(this.#finish)
     if (this.#discards.length > 0) {
       for (const range of this.#discards.splice(0)) cache.discard(...range)
@@ -487,12 +513,6 @@ export class Reads {
     return this.#ranges.slice(at * RANGE_FIELDS, (at + 1) * RANGE_FIELDS)
   }
 
-  #dropRanges(start: number): void {
-    if (this.#paths.length === start) return
-    this.#paths.length = start
-    this.#ranges.length = start * RANGE_FIELDS
-  }
-
   /** Pins all that the attempt has touched, or queues the wait. False: it needs too much. */
   #admit(wait: ReadWait, start: number): boolean {
     const cache = this.cache as PageCache
@@ -549,7 +569,7 @@ export class Reads {
     const added: Page[] = []
     const mark = ++this.#mark
     let missesLog = false
-    for (let at = start; at < this.#paths.length; at++) {
+    for (let at = start; at < this.#touchedCount; at++) {
       const path = this.#paths[at] as string
       const [position = 0, sizeBytes = 0, stableBytes = 0] = this.#rangeAt(at)
       const end = position + sizeBytes

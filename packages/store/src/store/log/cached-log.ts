@@ -6,7 +6,7 @@
 import { readAll } from '@ringledger/base'
 import { DiskError } from '@ringledger/io/readers'
 import type { LogArena } from 'sharedarraybuffer-ringbuffer'
-import type { SegmentFile } from '../cache/extent-cache.ts'
+import type { SegmentFile, Span } from '../cache/extent-cache.ts'
 import { MISSING, PAGE_BYTES } from '../cache/page-cache.ts'
 import type { Pieces } from '../cache/pieces.ts'
 import type { Reads } from '../cache/reads.ts'
@@ -62,6 +62,13 @@ export class CachedLog {
       if (error instanceof DiskError) return false
       throw error
     }
+  }
+
+  /** Shortens the span to the bytes that extents have together in memory, possibly to none. */
+  shorten(span: Span): void {
+    const file = this.#fileOf(span.from, 1)
+    if (file === undefined || this.#reads.extents === undefined) span.to = span.from
+    else this.#reads.extents.shorten(file, span)
   }
 
   /** Makes the range part of the running attempt. */

@@ -26,6 +26,7 @@ import {
   msgTotalSize,
 } from '@ringledger/protocol'
 import type { LogArena } from 'sharedarraybuffer-ringbuffer'
+import type { Span } from '../cache/extent-cache.ts'
 import { type FoundMessages, Pieces, Source } from '../cache/pieces.ts'
 import { Reads } from '../cache/reads.ts'
 import { CachedLog } from './cached-log.ts'
@@ -35,6 +36,9 @@ import { RecentLog } from './recent-log.ts'
 const CHECK = { verifyBodyCrc: true }
 /** An entry header and the beginning of a message, up to its store timestamp behind IPv6 hosts. */
 const HEAD_BYTES = ENTRY_HEADER_BYTES + MIN_MESSAGE_BYTES
+
+/** Bounds the search for a span, of which messages that lie far apart use little. */
+const MAX_SPAN_BYTES = 512 * 1024
 
 const runPieces = new Pieces()
 
@@ -88,6 +92,7 @@ export class MessageReader {
    */
   #committed = 0
   #firstPosition = 0
+  readonly #span: Span = { from: 0, to: 0, offset: 0 }
 
   constructor(arena: LogArena, files: LogFiles, options: MessageReaderOptions = {}) {
     this.#arena = arena
@@ -141,11 +146,15 @@ export class MessageReader {
    * Within an attempt, fetches all of these messages together and aborts until they are in memory.
    * Returns the bytes of the cold ones.
    */
-  require({ physicalOffsets, sizesBytes, count }: MessageRanges): number {
+  require(messages: MessageRanges): number {
+    const { physicalOffsets, sizesBytes, count } = messages
     if (count === 0 || this.isAtTail(physicalOffsets[0] as number)) return 0
     const { oldest } = this.#arena
     let coldBytes = 0
     for (let at = 0; at < count; at++) {
+      const end = this.#endInSpan(messages, at, oldest)
+      for (; at < end; at++) coldBytes += sizesBytes[at] as number
+      if (at === count) break
       const physicalOffset = physicalOffsets[at] as number
       const sizeBytes = sizesBytes[at] as number
       if (!this.#isCold(physicalOffset, sizeBytes, oldest)) continue
@@ -155,6 +164,37 @@ export class MessageReader {
     }
     this.#reads.abortIfMissed()
     return coldBytes
+  }
+
+  /**
+   * The messages of a dense backlog mostly lie in one span of extents, and need no lookup each.
+   * Sets that span from the message `first` on, and returns the first message outside of it. Those
+   * within it are cold, committed and in memory.
+   */
+  #endInSpan(
+    { physicalOffsets, sizesBytes, count }: MessageRanges,
+    first: number,
+    oldest: number,
+  ): number {
+    const from = physicalOffsets[first]! - ENTRY_HEADER_BYTES
+    const lowest = Math.max(this.#firstPosition, this.#raftFirstPosition)
+    if (from >= oldest || from < lowest) return first
+    const span = this.#span
+    span.from = from
+    const lastEnd = physicalOffsets[count - 1]! + sizesBytes[count - 1]!
+    span.to = Math.min(oldest, lastEnd, from + MAX_SPAN_BYTES)
+    // Extents have only committed bytes.
+    this.#log.shorten(span)
+    const to = span.to > from ? Math.min(span.to, this.#recent.nextFrom(from)) : from
+    let at = first
+    for (; at < count; at++) {
+      const physicalOffset = physicalOffsets[at]!
+      const sizeBytes = sizesBytes[at]!
+      const isWithin =
+        physicalOffset - ENTRY_HEADER_BYTES >= from && physicalOffset + sizeBytes <= to
+      if (!isWithin || sizeBytes < MIN_MESSAGE_BYTES) break
+    }
+    return at
   }
 
   /** Whether `require` would succeed at once. Nothing is fetched. */
@@ -182,11 +222,12 @@ export class MessageReader {
    * messages need no further read.
    */
   readExtents({ physicalOffsets, sizesBytes, count }: MessageRanges): number {
+    const { oldest } = this.#arena
     let fetchedTo = 0
     for (let at = 0; at < count; at++) {
       const physicalOffset = physicalOffsets[at] as number
       const end = physicalOffset + (sizesBytes[at] as number)
-      if (end <= fetchedTo || !this.isCold(physicalOffset, end - physicalOffset)) continue
+      if (end <= fetchedTo || !this.#isCold(physicalOffset, end - physicalOffset, oldest)) continue
       fetchedTo = Math.max(fetchedTo, this.#entryPositionOf(physicalOffset))
       while (fetchedTo >= 0 && fetchedTo < end) fetchedTo = this.#log.readExtent(fetchedTo)
       if (fetchedTo < 0) return at
@@ -198,13 +239,20 @@ export class MessageReader {
    * Finds the entries of these messages in shared memory, without touching them. Whoever copies
    * them must verify the copy. False: one of them needs `read`.
    */
-  locate({ physicalOffsets, sizesBytes, count }: MessageRanges, pieces: Pieces): boolean {
+  locate(messages: MessageRanges, pieces: Pieces): boolean {
+    const { physicalOffsets, sizesBytes, count } = messages
+    const span = this.#span
     const arena = this.#arena
     const { oldest } = arena
     let inArena = 0
     let inRecent = 0
     pieces.clear()
     for (let at = 0; at < count; at++) {
+      for (const end = this.#endInSpan(messages, at, oldest); at < end; at++) {
+        const offset = span.offset + (physicalOffsets[at]! - ENTRY_HEADER_BYTES - span.from)
+        pieces.add(Source.CACHE, offset, ENTRY_HEADER_BYTES + sizesBytes[at]!)
+      }
+      if (at === count) break
       const physicalOffset = physicalOffsets[at] as number
       const sizeBytes = sizesBytes[at] as number
       const position = physicalOffset - ENTRY_HEADER_BYTES

@@ -118,6 +118,15 @@ export class RecentLog {
     return true
   }
 
+  /** The first position from this one on that it has; Infinity if there is none. */
+  nextFrom(position: number): number {
+    const extents = this.#extents
+    const at = this.#find(position)
+    if (at >= 0 && position < extents[at]! + extents[at + 2]!) return position
+    const next = at < 0 ? this.#first : this.#found + 1
+    return next < this.#end ? extents[this.#indexOf(next)]! : Number.POSITIVE_INFINITY
+  }
+
   /** The log was replaced. */
   clear(): void {
     this.#first = this.#end

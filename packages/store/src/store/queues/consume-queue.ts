@@ -12,6 +12,7 @@ import {
   crc32,
   writeConsumeQueueUnit,
 } from '@ringledger/protocol'
+import { MISSING } from '../cache/page-cache.ts'
 import type { AddedMessages } from './added-messages.ts'
 import type { QueueReaders } from './queue-readers.ts'
 import { openListedQueue } from './queue-recovery.ts'
@@ -240,9 +241,9 @@ export class ConsumeQueue {
         const buffer = this.#buffer
         const bufferFirst = this.#bufferFirst()
         const inBuffer = at >= bufferFirst
-        const count = inBuffer ? end - at : this.#load(at, Math.min(end, bufferFirst), scratch)
-        const view = inBuffer ? buffer!.view : scratch.view
-        const viewAt = inBuffer ? (at - bufferFirst) * CQ_UNIT_BYTES : 0
+        const count = inBuffer ? end - at : this.#find(at, Math.min(end, bufferFirst), scratch)
+        const view = inBuffer ? buffer!.view : scratch.found
+        const viewAt = inBuffer ? (at - bufferFirst) * CQ_UNIT_BYTES : scratch.foundAt
         const seen = visitUnits(view, viewAt, at, count, visit)
         at += seen
         if (seen < count) break
@@ -268,8 +269,8 @@ export class ConsumeQueue {
     }
     const scratch = this.#storage.takeScratch()
     try {
-      this.#load(queueOffset, queueOffset + 1, scratch)
-      readUnit(scratch.view, 0, out)
+      this.#find(queueOffset, queueOffset + 1, scratch)
+      readUnit(scratch.found, scratch.foundAt, out)
     } finally {
       this.#storage.returnScratch()
     }
@@ -529,6 +530,19 @@ export class ConsumeQueue {
     }
     const isReadSoon = bytes === this.#buffer?.bytes && (this.#hasReaders || this.waiters > 0)
     storage.files.write(job, bytes.subarray(offset, offset + units * CQ_UNIT_BYTES), isReadSoon)
+  }
+
+  /** Like `load`, but units that one page of the cache has are not copied. See `scratch.found`. */
+  #find(at: number, end: number, scratch: Scratch): number {
+    const storage = this.#storage
+    const { reads } = storage
+    const fileStart = storage.fileStartOf(at)
+    const position = at * CQ_UNIT_BYTES - fileStart
+    const sizeBytes = Math.min((end - at) * CQ_UNIT_BYTES, storage.fileBytes - position)
+    const offset = reads.offsetOf(this.#pathOf(fileStart), position, sizeBytes)
+    scratch.found = offset === MISSING ? scratch.view : reads.cache!.view
+    scratch.foundAt = Math.max(0, offset)
+    return offset === MISSING ? this.#load(at, end, scratch) : sizeBytes / CQ_UNIT_BYTES
   }
 
   /**

@@ -30,6 +30,9 @@ const APART_NAME = /^b\d{1,9}$/
 export interface Scratch {
   readonly bytes: Buffer
   readonly view: DataView
+  /** Where the units are that were found last: in `view`, or in the cache. */
+  found: DataView
+  foundAt: number
 }
 
 /** The queue operations that write-back needs. */
@@ -214,7 +217,8 @@ export class QueueStorage {
     const known = this.#scratch[depth]
     if (known !== undefined) return known
     const bytes = Buffer.allocUnsafeSlow(SCRATCH_UNITS * CQ_UNIT_BYTES)
-    const scratch = { bytes, view: new DataView(bytes.buffer, bytes.byteOffset, bytes.length) }
+    const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
+    const scratch = { bytes, view, found: view, foundAt: 0 }
     this.#scratch[depth] = scratch
     return scratch
   }

@@ -2,7 +2,7 @@
  * Requests that may have to wait for a read from disk (docs/design/reads.md). Owns the rule that
  * their number is bounded, and that each gets a response whatever its read throws.
  */
-import { ResponseCode } from '@ringledger/protocol'
+import { PULL_CODES, ResponseCode } from '@ringledger/protocol'
 import type { BrokerContext, HandlerOf, Needs } from './context.ts'
 import { failureResponse } from './failures.ts'
 import { RequestError, type Response, type Ticket } from './request.ts'
@@ -36,6 +36,7 @@ export function afterReads<T>(
     },
     fail: (error) => context.respond(ticket, failureResponse(context, error)),
     rejection: mayWait ? undefined : tooManyWaiting,
+    isSelfContained: PULL_CODES.has(ticket.code),
     connectionId,
   })
   isLate = true

@@ -96,8 +96,7 @@ export function findMessages(
   queue.readers ??= new QueueReaders()
   queue.readers.note(publicNameOf(pull.group), next, context.clock.monotonicMs())
   if (isBacklog || scan.maxOffset - next > NEAR_UNITS) {
-    const isWanted = (tagsCode: number): boolean => selector.mayMatch(tagsCode)
-    readAhead.advance(queue, pull.group, pull.queueOffset, next, isWanted)
+    readAhead.advance(queue, pull.group, pull.queueOffset, next, selector)
   }
   return 0
 }
