@@ -80,6 +80,15 @@ for (const consumer of ['pull', 'pop', 'grpc']) {
   })
 }
 
+test('kinds features compares every feature with its plain counterpart', async () => {
+  const json = join(directory, 'figures.json')
+  const { code, stdout, stderr } = await run('kinds/features', '--quick', '--json', json)
+  assert.equal(code, 0, stdout + stderr)
+  const [{ points, ratios }] = (JSON.parse(readFileSync(json, 'utf8')) as Run).outcomes
+  const features = points.length - new Set(points.map(({ group }) => group)).size
+  assert.equal(Object.values(ratios).filter((ratio) => ratio > 0).length, 2 * features, stdout)
+})
+
 test('no request of operations distance is faster than the round trip', {
   skip: noLab(),
 }, async () => {
