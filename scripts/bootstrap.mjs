@@ -87,7 +87,7 @@ function progressPrinter() {
   }
 }
 
-/** Calls npm or npx. Returns why it failed, undefined if it did not, and what it printed. */
+/** Runs a program. Returns why it failed, undefined if it did not, and what it printed. */
 function call(command, args, onOutput = () => {}) {
   const env = { ...process.env, npm_config_update_notifier: 'false' }
   const child = spawn(command, args, { cwd: ROOT, env, stdio: ['ignore', 'pipe', 'pipe'] })
@@ -147,6 +147,12 @@ async function install(pnpm, hasTools) {
   if (installed.why !== undefined) refuse(installed)
 }
 
+/** A failure only makes the first start slower. */
+function compileAhead() {
+  const run = (part) => call(process.execPath, ['scripts/compile-ahead.mjs', part])
+  return Promise.allSettled(['programs', 'threads'].map(run))
+}
+
 /** Installs everything, unless it is already installed for the present state of the checkout. */
 async function installUnlessDone({ isStart = false, needsTools = !isStart }) {
   const wanted = wantedStamp()
@@ -169,6 +175,7 @@ async function installUnlessDone({ isStart = false, needsTools = !isStart }) {
   if (!hasRuntime) rmSync(STAMP, { force: true })
   await install(manifest.packageManager, hasTools)
   writeFileSync(STAMP, hasTools ? wanted : wanted + RUNTIME_ONLY)
+  await compileAhead()
   const seconds = ((Date.now() - startMs) / 1000).toFixed(0)
   process.stderr.write(`  installed in ${seconds} s${process.stderr.isTTY ? '\x1b[K' : ''}\n`)
 }

@@ -9,7 +9,7 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { LedgerError, logEvent } from '@ringledger/base'
 import type { ForeignMessage } from '@ringledger/engine/internal'
-import { entryCapacityOf } from '@ringledger/engine/internal'
+import { entryCapacityOf } from '@ringledger/engine/log-memory'
 import { PeerHub, type PeerMessage } from '@ringledger/network'
 import type { TableTexts } from '@ringledger/plain-log'
 import {
