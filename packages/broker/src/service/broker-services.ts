@@ -73,6 +73,7 @@ type ListedService = BrokerService & {
 
 export interface BrokerServices extends OpenWork {
   readonly all: readonly ListedService[]
+  readonly drainedPolls: DrainedPolls
   readonly pop: PopService
   readonly grpc: GrpcService
   readonly preparedRequests: PreparedRequests
@@ -98,6 +99,7 @@ export function brokerServices(context: WholeContext, report: BrokerReport): Bro
   const orderTopics = new OrderTopics(context)
   const bucket = bucketServices(context, report, sliced)
   const prepared = new PreparedRequests(context)
+  const drainedPolls = new DrainedPolls(context)
   const all = [
     ...(context.access === undefined ? [prepared] : [context.access.grants, prepared]),
     context.changes,
@@ -108,7 +110,7 @@ export function brokerServices(context: WholeContext, report: BrokerReport): Bro
     new FirstUsers(context),
     ...(context.access?.gate instanceof AclFileGate ? [context.access.gate] : []),
     new PerTerm(() => new SystemTopicWriter(context, report)),
-    ...pullPolls(context),
+    ...pullPolls(context, drainedPolls),
     context.quotas,
     context.popLongPolls,
     context.liteClients,
@@ -148,17 +150,12 @@ export function brokerServices(context: WholeContext, report: BrokerReport): Bro
     context.topics,
   ]
   const openWork = { ...bucket, grpc, pop, readers, transactions, delayedRetries }
-  return { ...openWork, all, preparedRequests: prepared, sliced, orderTopics }
+  return { ...openWork, all, drainedPolls, preparedRequests: prepared, sliced, orderTopics }
 }
 
 /** The first two wake the long polls of pops as well. */
-function pullPolls(context: WholeContext): ListedService[] {
-  return [
-    new DrainedPolls(context),
-    new PauseWatch(context),
-    context.pullRedirects,
-    context.pullLongPolls,
-  ]
+function pullPolls(context: WholeContext, drained: DrainedPolls): ListedService[] {
+  return [drained, new PauseWatch(context), context.pullRedirects, context.pullLongPolls]
 }
 
 function popServices(context: WholeContext, pop: PopService, lite: LiteService): ListedService[] {

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { RequestCode } from '@ringledger/protocol'
 import { type BrokerHandler, captured, FakeCluster, runAdmin } from '../cluster-fake.ts'
-import { commands } from './index.ts'
+import { COMMAND_NAMES } from './index.ts'
 import { replaced } from './replaced.ts'
 
 /** Every command of RocketMQ 5.5's mqadmin. */
@@ -27,7 +27,7 @@ function responses(body: unknown): BrokerHandler {
 }
 
 test("every command of RocketMQ's mqadmin works, or names its replacement", async () => {
-  const here = new Set(commands.map(({ name }) => name))
+  const here = new Set(COMMAND_NAMES)
   const missing = APACHE.split(' ').filter((name) => !here.has(name) && !(name in replaced))
   assert.deepEqual(missing, [])
   for (const [name, instead] of Object.entries(replaced)) {
@@ -39,7 +39,7 @@ test("every command of RocketMQ's mqadmin works, or names its replacement", asyn
 })
 
 test('commands that are named instead of others exist', () => {
-  const here = new Set(commands.map(({ name }) => name))
+  const here = new Set(COMMAND_NAMES)
   for (const text of Object.values(replaced)) {
     for (const [, name = ''] of text.matchAll(/mqadmin (\w+)/g)) assert.ok(here.has(name), name)
   }

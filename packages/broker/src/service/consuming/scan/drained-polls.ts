@@ -18,13 +18,17 @@ type Context = Needs<'connections' | 'longPolls' | 'port' | 'respond' | 'store'>
 
 export class DrainedPolls implements BrokerService {
   readonly runsOn = 'every node'
-  /** The end of a read makes all services run. */
+  /** While it waits, the end of any read makes all services run. */
   readonly nextMs: number = Number.POSITIVE_INFINITY
   readonly #context: Context
   readonly #connectionIds = new Set<number>()
 
   constructor(context: Context) {
     this.#context = context
+  }
+
+  get isWaiting(): boolean {
+    return this.#connectionIds.size > 0
   }
 
   onEndLongPolls(connectionId: number): void {
