@@ -117,6 +117,8 @@ describe('tarballs in an empty project', () => {
       assert.doesNotMatch(manifest.stdout, /"private"|workspace:|catalog:/)
       const sources = files
         .filter((file) => !/^package\/examples\/([\w-]+\.ts|.*\.js)$/.test(file))
+        // The manual has users copy this project, and compile it.
+        .filter((file) => !file.startsWith('package/examples/clients/nodejs-shop/'))
         .filter((file) => /(?<!\.d)\.ts$|\.test\.|testdata/.test(file))
       assert.deepEqual(sources, [], `${tarball} has files that Node.js cannot run`)
     }
