@@ -23,3 +23,4 @@ export {
 export * from './process/fenced-store.ts'
 export { promoteStore } from './process/promotion.ts'
 export type { SiteReport } from './service/common/context/site.ts'
+export { passedPopsIn } from './service/consuming/pop/records/passed-pops.ts'

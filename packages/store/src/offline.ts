@@ -1,4 +1,5 @@
 /** Work on the files of a stopped broker. */
+export { StateFiles } from './state/state-files.ts'
 export { StoppedQueues } from './store/queues/stopped-queues.ts'
 export {
   type BuilderMark,

@@ -1,4 +1,5 @@
 /** The options, dependencies and report of a rollback. */
+import type { ScannedLog } from '@ringledger/protocol'
 import type { BuiltStore, PlainStoreBuilder } from '@ringledger/store/offline'
 import type { MessageNote } from '../check/report.ts'
 
@@ -25,6 +26,8 @@ export interface RollbackOptions {
   /** The new plain store. The directory must be missing or empty. */
   readonly target: string
   readonly openBuilder: (request: BuilderRequest) => StoreBuilder
+  /** Gets the complete plain store before it has its name. @throws RollbackRejected */
+  readonly checkTarget?: (directory: string, log: ScannedLog) => void
   readonly onProgress?: (doneBytes: number, totalBytes: number) => void
   /** Called once, with whether an earlier run is continued. */
   readonly onNote?: (text: string) => void

@@ -8,7 +8,7 @@ import { existsSync, readdirSync, renameSync, rmSync, statSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { isWithin, LedgerError, makeDirectory, syncDirectory } from '@ringledger/base'
-import type { LogFile } from '../check/store-files.ts'
+import { type LogFile, listLogFiles } from '../check/store-files.ts'
 import { rejectSmallDisk } from '../preconditions.ts'
 import { RollbackRejected } from '../rejected.ts'
 import { LogBytes } from './log-bytes.ts'
@@ -45,6 +45,12 @@ export async function rollbackStore(options: RollbackOptions): Promise<RollbackR
   const report =
     found.progress?.report ??
     (await new Rollback(options, source, part, file, found.progress).run())
+  const log = new LogBytes(listLogFiles(join(part, 'commitlog')).log, source.segmentBytes)
+  try {
+    options.checkTarget?.(part, log)
+  } finally {
+    log.close()
+  }
   if (existsSync(target)) rmSync(target, { recursive: true })
   renameSync(part, target)
   syncDirectory(dirname(target))

@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict'
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
+import { layOutMember, writeMember } from '../../../migration/src/rollback/raft-store-fake.ts'
 import { mqadminMain } from '../main.ts'
 import { progressLine } from './progress.ts'
 
@@ -111,4 +112,27 @@ test('a rollback leaves a history behind only on request', async () => {
   assert.equal(code, 3)
   assert.match(err, /cannot read the history of 1 topic \(T\).*--drop-history/s)
   assert.match((await run(...words, '--drop-history')).err, /there is no dledger/)
+})
+
+test("a rollback is rejected if Apache's broker would skip an open pop", async () => {
+  const config = join(directory, 'small.conf')
+  writeFileSync(config, 'maxHashSlotNum=10\nmaxIndexNum=100\nmappedFileSizeConsumeQueue=2000\n')
+  // The example of docs/reference/files.md: G has popped the offsets 7 and 8 of queue 1 of T.
+  const pops = {
+    topic: 'rmq_sys_REVIVE_LOG_c',
+    properties: new Map([['TAGS', 'pops']]),
+    body: Buffer.from('01014701015402ac020903000101070002', 'hex'),
+  }
+  const rollBackAt = async (offset: number) => {
+    const [store, target] = [join(directory, `popped-${offset}`), join(directory, `to-${offset}`)]
+    const record = { kind: 'offsets', entries: [['T', 'G', 1, offset]] }
+    writeMember(store, layOutMember([pops, { topic: 'T', record }], { segmentBytes: 4096 }))
+    const { code, err } = await run('rollback', store, '--to', target, '--config', config)
+    assert.equal(existsSync(target), code === 0, err)
+    return { code, err }
+  }
+  assert.equal((await rollBackAt(7)).code, 0)
+  const { code, err } = await rollBackAt(8)
+  assert.equal(code, 3)
+  assert.match(err, /would skip .* 1 consumer group \(G\).*start the replicas/s)
 })

@@ -9,6 +9,7 @@ import { type ConfigEntry, LedgerError, parseProperties } from '@ringledger/base
 import {
   type BuilderMark,
   PlainStoreBuilder,
+  passedPopsIn,
   StoppedQueues,
   topicsWithHistory,
 } from '@ringledger/broker/offline'
@@ -24,6 +25,7 @@ import {
   KEY_INDEX_DEFAULT_ENTRIES,
   KEY_INDEX_DEFAULT_SLOTS,
   keyIndexFileBytes,
+  type ScannedLog,
   SystemTopic,
 } from '@ringledger/protocol'
 import type { Command } from 'commander'
@@ -117,6 +119,7 @@ async function run(
       ...(options.commitlog === undefined ? {} : { commitLog: options.commitlog }),
       ...(options.dledgerCommitlog === undefined ? {} : { raftLog: options.dledgerCommitlog }),
       openBuilder: (request) => openBuilder(request, sizes, options, log),
+      checkTarget: rejectPassedPops,
       onProgress: (done, total) => progress.report(done, total),
       onNote: log,
     })
@@ -233,5 +236,15 @@ function rejectHistory(store: string, { dropHistory }: RollbackArguments): void 
   throw new RollbackRejected(
     `Apache's broker cannot read the history of ${listed(topics, 'topic')} in object storage`,
     'let consumers catch up with the local log, then add --drop-history: older messages are left behind',
+  )
+}
+
+/** Only the plain store has the last entries, which the replica may not have applied. */
+function rejectPassedPops(directory: string, log: ScannedLog): void {
+  const groups = [...new Set(passedPopsIn(directory, log).map(({ group }) => group))]
+  if (groups.length === 0) return
+  throw new RollbackRejected(
+    `Apache's broker would skip unacknowledged messages of ${listed(groups, 'consumer group')}, because the last leader did not finish a clean stop`,
+    'start the replicas, stop the consumers, and stop the leader cleanly before the others; then roll back its store',
   )
 }

@@ -21,6 +21,7 @@ import type { Needs } from '../context.ts'
 /** The record is skipped after this time. A single replica has no peer to repair from. */
 const REPAIR_MS = 30_000
 
+export const REVIVE_PREFIX = 'rmq_sys_REVIVE_LOG_'
 /** The only record that Apache's broker reads. */
 export const CHECKPOINT_TAG = 'ck'
 
@@ -107,7 +108,7 @@ export class ReviveQueue extends Replay {
 export type Encoding = Needs<'clock' | 'settings' | 'storeHost'>
 
 export function reviveTopicOf({ settings }: Needs<'settings'>): string {
-  return `rmq_sys_REVIVE_LOG_${settings.brokerClusterName}`
+  return `${REVIVE_PREFIX}${settings.brokerClusterName}`
 }
 
 export function encodeReviveRecord(

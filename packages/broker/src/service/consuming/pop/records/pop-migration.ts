@@ -16,12 +16,11 @@ import {
   type ReviveRange,
 } from '../../../common/messages/migrated-pops.ts'
 import type { Needs } from '../../context.ts'
-import { reviveTopicOf } from '../../groups/revive-queue.ts'
+import { REVIVE_PREFIX, reviveTopicOf } from '../../groups/revive-queue.ts'
 import { Checkpoint, MAX_MESSAGES_PER_POP, type PoppedQueue } from '../model/checkpoint.ts'
 import type { CheckpointLog } from './checkpoint-log.ts'
 import type { EarlyReceipts } from './early-receipts.ts'
 
-const REVIVE_PREFIX = 'rmq_sys_REVIVE_LOG_'
 /** Beyond this the oldest pops are written without waiting for their acknowledgements. */
 const MAX_UNPAIRED = 200_000
 const WRITTEN_AT_ONCE = 64

@@ -9,6 +9,7 @@ import { reviveTopicOf } from '../../groups/revive-queue.ts'
 import { must } from '../../timeline/timeline-client-fake.ts'
 import { failOver } from '../order/key-client-fake.ts'
 import { ack, pop, popLeader, send, texts } from '../pop-client-fake.ts'
+import { passedPops } from './passed-pops.ts'
 import { PopsOnly } from './pops-only.ts'
 
 const QUEUE = { topic: 'T', consumerGroup: 'G', queueId: 0 }
@@ -117,6 +118,21 @@ for (const [when, cause] of Object.entries(REWRITES)) {
     }
   })
 }
+
+test('a rollback sees an open pop that a reset has passed, until the next leader rewrites it', (t) => {
+  const { broker } = withOpenPop(t)
+  const passed = () => passedPops(recordsOf(broker), broker.store.state)
+  assert.deepEqual(passed(), [])
+  // The leader is killed before its `ck` is in the log.
+  const rewrite = t.mock.method(broker.agent.services.pop.checkpointLog, 'write', () => false)
+  broker.agent.context.offsets.reset('T', 'G', [[0, 3]], () => {})
+  broker.run()
+  assert.deepEqual(passed(), [{ topic: 'T', group: 'G', queueId: 0 }])
+  rewrite.mock.restore()
+  failOver(broker)
+  pass(broker, 250)
+  assert.deepEqual(passed(), [])
+})
 
 test('a rewrite that fails keeps the offset back, and is repeated', (t) => {
   const { broker } = withOpenPop(t)
