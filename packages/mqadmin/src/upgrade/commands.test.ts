@@ -102,6 +102,20 @@ test('a report or a configuration in UTF-16 is rejected with that reason', async
   assert.match(err, /utf-16.txt:1: the text is not UTF-8/)
 })
 
+test('a rollback leaves timer messages behind only on request', async () => {
+  const store = emptyStore('with-timers')
+  const queue = join(store, 'consumequeue', 'rmq_sys_wheel_timer', '0')
+  const units = Buffer.alloc(40)
+  units.writeInt32BE(100, 8)
+  mkdirSync(queue, { recursive: true })
+  writeFileSync(join(queue, '0'.repeat(20)), units)
+  const words = ['rollback', store, '--to', join(directory, 'without-timers')]
+  const { code, err } = await run(...words)
+  assert.equal(code, 3)
+  assert.match(err, /has had 1 timer.*still pending.*--drop-timers/s)
+  assert.match((await run(...words, '--drop-timers')).err, /there is no dledger/)
+})
+
 test('a rollback leaves a history behind only on request', async () => {
   const store = emptyStore('with-history')
   const T = { topicName: 'T', attributes: { 'tiered.retention.time': '90d' } }

@@ -74,7 +74,7 @@ export function addRollback(upgrade: Command, io: AdminIo, exit: (code: number) 
     )
     .option(
       '--drop-timers',
-      'continue although there are timer messages, which are then never delivered',
+      'continue although the store has had timer messages; pending ones are never delivered',
     )
     .option('--drop-history', 'continue although topics have a history, which stays in the bucket')
     .option('--json', 'print one JSON document')
@@ -224,8 +224,8 @@ function rejectTimers(store: string, { dropTimers }: RollbackArguments): void {
   for (const { topic, maxOffset } of queues.ends(Number.MAX_SAFE_INTEGER)) {
     if (topic !== SystemTopic.TIMER) continue
     throw new RollbackRejected(
-      `the store has ${maxOffset} timer messages (${SystemTopic.TIMER}), which a rollback cannot keep`,
-      'wait until they are delivered, then add --drop-timers: they stay in the log but are never delivered again',
+      `the store has had ${maxOffset} timer messages (${SystemTopic.TIMER}), and a rollback loses those that are still pending`,
+      'run the broker group until its metric rocketmq_timing_messages is 0, or accept their loss; then add --drop-timers',
     )
   }
 }
