@@ -5,6 +5,7 @@ import {
   parseJsonBody,
   parseKnownBroker,
   RequestCode,
+  ResponseCode,
 } from '@ringledger/protocol'
 import { MessagingError } from './api.ts'
 import { rejection } from './errors.ts'
@@ -39,7 +40,10 @@ export class Cluster extends Leaders {
   async #known(): Promise<[string, Listed][]> {
     const ext = { namespace: KNOWN_BROKERS_NAMESPACE }
     const request = { code: RequestCode.GET_KVLIST_BY_NAMESPACE, ext }
-    const { code, body } = await this.servers.askNameServers(request)
+    const response = await this.servers.askNameServers(request)
+    const { code, body } = response
+    const isUnverified = code === ResponseCode.SYSTEM_ERROR || code === ResponseCode.SYSTEM_BUSY
+    if (isUnverified) throw rejection('the name server', response)
     if (code !== 0) return []
     const { table } = parseJsonBody(body) as { table: Record<string, string> }
     return Object.entries(table).flatMap(([name, text]): [string, Listed][] => {

@@ -104,3 +104,10 @@ test('doctor reports a running replica that the relay cannot use, until it can',
     if (advice) assert.match(found[0].advice, advice)
   }
 })
+
+test('a relay that withholds its status is listed with the reason', async (t) => {
+  const rejection = { code: ResponseCode.SYSTEM_ERROR, remark: 'no name server responds' }
+  const { cluster } = await start(t, 'a', [[RequestCode.GET_RELAY_STATUS, () => rejection]])
+  const { out } = await cluster.run('clusterList', '--relays')
+  assert.match(out, /:\d+ +- +- +no name server responds/)
+})

@@ -42,11 +42,8 @@ export class BrokerUsers {
     this.#pool = new ConnectionPool({ connectTimeoutMs: TIMEOUT_MS, tls })
   }
 
-  /**
-   * The response that rejects a request without a body; undefined if a user has signed it, or with
-   * `passesInOutage` if the brokers cannot tell.
-   */
-  async rejectionOf(request: RemotingCommand, passesInOutage: boolean): Promise<Reply | undefined> {
+  /** The response that rejects a request without a body; undefined if a user has signed it. */
+  async rejectionOf(request: RemotingCommand): Promise<Reply | undefined> {
     if (this.#checkCount >= MAX_CHECKS) return BUSY
     this.#checkCount += 1
     try {
@@ -54,8 +51,7 @@ export class BrokerUsers {
       await Promise.any(groups.map((addresses) => this.#askGroup(addresses, request)))
       return undefined
     } catch (error) {
-      const verdict = mostTelling(error)
-      return passesInOutage && !verdict.isRejection ? undefined : rejectionFor(verdict, request)
+      return rejectionFor(mostTelling(error), request)
     } finally {
       this.#checkCount -= 1
     }

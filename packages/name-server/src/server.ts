@@ -59,7 +59,7 @@ import { type Log, silentLog } from './log.ts'
 import { isTopicName } from './names.ts'
 import { DEFAULT_ROUTE_LIMITS, type RouteLimits, Routes } from './routes.ts'
 import { SettingsStore } from './settings-store.ts'
-import { type Audience, audienceOf, hasSignature, signatureProblem } from './signatures.ts'
+import { audienceOf, hasSignature, signatureProblem } from './signatures.ts'
 import { SupersededGroups } from './superseded-groups.ts'
 import { systemTimers, type Timers } from './timers.ts'
 import { WaitingRoutes } from './waiting-routes.ts'
@@ -263,22 +263,17 @@ class NameServer implements RunningNameServer {
       this.#reply(request, connection, receivedMs)
       if (request.code === RequestCode.REGISTER_BROKER) this.#waitingRoutes.onRegistered()
       if (REGISTRATIONS.has(request.code)) this.#onRegistered?.()
-    } else if (audience !== 'owners' && hasSignature(request) && request.body.length === 0) {
-      this.#serveBrokerUser(request, connection, audience, receivedMs)
+    } else if (audience === 'users' && hasSignature(request) && request.body.length === 0) {
+      this.#serveBrokerUser(request, connection, receivedMs)
     } else {
       const rejection = { code: ResponseCode.NO_PERMISSION, remark: `${problem}` }
       this.#reply(request, connection, receivedMs, rejection)
     }
   }
 
-  #serveBrokerUser(
-    request: RemotingCommand,
-    connection: Connection,
-    audience: Audience,
-    receivedMs?: number,
-  ): void {
+  #serveBrokerUser(request: RemotingCommand, connection: Connection, receivedMs?: number): void {
     void this.#brokerUsers
-      .rejectionOf(request, audience === 'operators')
+      .rejectionOf(request)
       .then((rejection) => {
         if (this.#connections.has(connection.id)) {
           this.#reply(request, connection, receivedMs, rejection)

@@ -101,7 +101,7 @@ test("a user of the brokers may read lists, but not change or read the name serv
   assert.ok((await client.request(signed(limits, NODE))).ext.limits)
 })
 
-test('sites and the records of brokers need a signature, which passes in an outage', async (t) => {
+test('sites and the records of brokers need a verified signature, also in an outage', async (t) => {
   let verdict = REJECTED
   const client = await withBrokers(t, () => verdict)
   const atSite = { ...BROKER, brokerId: 2, siteName: 'west', groupId: 'id' }
@@ -115,8 +115,13 @@ test('sites and the records of brokers need a signature, which passes in an outa
   assert.deepEqual([await shown(table), await shown(records)], [false, 16])
   const asShop = async () => [await shown(signed(table, SHOP)), await shown(signed(records, SHOP))]
   assert.deepEqual(await asShop(), [16, 16])
-  for (verdict of [VERIFIED, { code: 1, remark: 'starting' }]) {
-    assert.deepEqual(await asShop(), [true, true])
+  verdict = VERIFIED
+  assert.deepEqual(await asShop(), [true, true])
+  verdict = { code: 1, remark: 'starting' }
+  assert.deepEqual(await asShop(), [1, 1])
+  for (const request of [table, records]) {
+    assert.equal(await shown(signed(request, NODE)), true)
+    assert.equal(await shown(signed(request, { ...NODE, secretKey: 'wrong' })), 1)
   }
 })
 

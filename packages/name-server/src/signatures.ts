@@ -9,7 +9,6 @@ import {
   RequestCode as Code,
   type Credentials,
   isSignedWith,
-  KNOWN_BROKERS_NAMESPACE,
   type RemotingCommand,
   SUPERSEDED_NAMESPACE,
   secretDigestOf,
@@ -29,11 +28,10 @@ const LISTS: ReadonlySet<number> = new Set<number>([
 ])
 
 /**
- * Who may make a request. `operators`: every user, and whoever signs while no broker can verify it,
- * because tools need the state of the replicas most during an outage. `owners`: the users of the
- * name server's own file.
+ * Who may make a request. `owners`: the users of the name server's own file. Only they need no
+ * broker to verify their signature, so operators use them in an outage.
  */
-export type Audience = 'everybody' | 'operators' | 'users' | 'owners'
+type Audience = 'everybody' | 'users' | 'owners'
 
 /**
  * JSON by user, from which `doctor` learns whether the brokers still have the same secret keys. Any
@@ -50,14 +48,10 @@ export function audienceOf(request: RemotingCommand, routes: Routes): Audience {
   if (code === Code.GET_BROKER_CLUSTER_INFO) {
     // Relays have no credentials. Only the response to a signed request has the origins.
     const hasOrigins = (name: string): boolean => routes.directory.originsOf(name) !== undefined
-    return hasSignature(request) && routes.brokers.keys().some(hasOrigins)
-      ? 'operators'
-      : 'everybody'
+    return hasSignature(request) && routes.brokers.keys().some(hasOrigins) ? 'users' : 'everybody'
   }
   // A lost site must learn that it is fenced, also after a change of the key. It names its id.
   if (code === Code.GET_KV_CONFIG && ext.namespace === SUPERSEDED_NAMESPACE) return 'everybody'
-  const readsKv = code === Code.GET_KV_CONFIG || code === Code.GET_KVLIST_BY_NAMESPACE
-  if (readsKv && ext.namespace === KNOWN_BROKERS_NAMESPACE) return 'operators'
   return LISTS.has(code) ? 'users' : 'owners'
 }
 

@@ -193,6 +193,30 @@ test('a plaintext application reaches a broker that requires TLS', async (t) => 
   assert.equal((await ask(a[0], SEND)).remark, 'one')
 })
 
+test("a relay's status is only for a caller whom a name server has accepted", async (t) => {
+  const { relays: _, ...a } = await leader(t, 'a', 'one')
+  let verdict = {}
+  const servers = await server(t, ({ code }) =>
+    code === RequestCode.GET_SYSTEM_TOPIC_LIST_FROM_NS
+      ? verdict
+      : { body: Buffer.from(JSON.stringify({ brokerAddrTable: { a } })) },
+  )
+  const { own, ask, start } = await hostFor(t)
+  await start([servers], { brokerName: 'a' })
+  assert.equal((await ask(own, SEND)).remark, 'one')
+  const status = () => ask(own, { code: RequestCode.GET_RELAY_STATUS })
+  assert.equal(parseJsonBody((await status()).body).groupId, 'one')
+  for (const code of [ResponseCode.NO_PERMISSION, ResponseCode.SYSTEM_ERROR]) {
+    verdict = { code, remark: 'not verified' }
+    const { code: got, remark, body } = await status()
+    assert.deepEqual([got, remark, body.length], [code, 'not verified', 0])
+  }
+  await servers.listener.close()
+  const { code, remark, body } = await status()
+  assert.deepEqual([code, body.length], [ResponseCode.SYSTEM_ERROR, 0])
+  assert.match(remark, /no name server responds/)
+})
+
 for (const brokerName of ['a', undefined]) {
   test(`${brokerName ? 'a group address' : 'a local relay'} follows a restore, but not a restart with another cluster`, async (t) => {
     const first = await leader(t, 'a', 'one')

@@ -11,11 +11,13 @@ export interface GroupAddress {
   readonly broker: string
   readonly groupAddress: string
   readonly silence?: string
+  readonly rejection?: string
   readonly relay?: RelayStatus
 }
 
-export function groupAddressLine({ groupAddress, silence, relay }: GroupAddress): ComponentChild {
-  const problem = silence === undefined ? problemOf(relay) : t('It does not respond to this host.')
+export function groupAddressLine(row: GroupAddress): ComponentChild {
+  const { groupAddress, silence, relay } = row
+  const problem = problemOf(row)
   const served =
     relay &&
     t('Relay: {release}. Its connections: {count}.', {
@@ -26,7 +28,8 @@ export function groupAddressLine({ groupAddress, silence, relay }: GroupAddress)
     ${t('Group address: {address}.', { address: groupAddress })} ${served} ${problem}</p>`
 }
 
-function problemOf(relay: RelayStatus | undefined): string | undefined {
-  if (relay?.leader === '') return t('It reaches no leader.')
-  return relay?.nameServerProblem ? t('It reaches no name server.') : undefined
+function problemOf({ silence, rejection, relay }: GroupAddress): string | undefined {
+  if (silence !== undefined) return t('It does not respond to this host.')
+  if (rejection !== undefined) return t('Its status is unknown: {reason}', { reason: rejection })
+  return relay?.leader === '' ? t('It reaches no leader.') : undefined
 }

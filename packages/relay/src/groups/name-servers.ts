@@ -94,14 +94,20 @@ export class NameServers {
 
   /**
    * Has a name server check the signature of a request without a body: it does not cover the code.
-   * Undefined also if none can tell, because operators need a relay's status most in an outage.
+   * Undefined only if one has accepted it.
    */
   async rejectionOf({ ext, version }: RemotingCommand): Promise<RequestInit | undefined> {
-    if (this.problem !== '') return undefined
+    const unchecked = (problem: string): RequestInit => {
+      const remark = `the relay cannot check who may read its status: ${problem}`
+      return { code: ResponseCode.SYSTEM_ERROR, remark }
+    }
+    // The caller would not wait for the query's timeouts.
+    if (this.problem !== '') return unchecked(this.problem)
     const query = { code: RequestCode.GET_SYSTEM_TOPIC_LIST_FROM_NS, ext, version }
-    const { code, remark } = (await this.query(query).catch(() => undefined)) ?? {}
-    const isRejected = code === ResponseCode.NO_PERMISSION || code === ResponseCode.SYSTEM_BUSY
-    return isRejected ? { code, remark } : undefined
+    return await this.query(query).then(
+      ({ code, remark }) => (code === ResponseCode.SUCCESS ? undefined : { code, remark }),
+      (error: Error) => unchecked(error.message),
+    )
   }
 
   async close(): Promise<void> {

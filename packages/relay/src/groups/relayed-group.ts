@@ -192,11 +192,16 @@ export class RelayedGroup {
     this.#save((files) => files.remove(this.#options))
   }
 
-  /** With the group id, which every replica tells, `doctor` recognizes another cluster's relay. */
+  /**
+   * By a rejection's fields `doctor` recognizes a relay without name servers, and that of another
+   * cluster. Every replica tells its group id too.
+   */
   async #statusFor(request: RemotingCommand): Promise<RequestInit> {
-    const rejection = await this.#options.nameServers.rejectionOf(request)
-    if (rejection !== undefined) return { ...rejection, ext: { groupId: this.#binding.groupId } }
-    return { code: ResponseCode.SUCCESS, body: jsonBody(this.status) }
+    const { nameServers } = this.#options
+    const rejection = await nameServers.rejectionOf(request)
+    if (rejection === undefined) return { code: ResponseCode.SUCCESS, body: jsonBody(this.status) }
+    const ext = { groupId: this.#binding.groupId, nameServerProblem: nameServers.problem }
+    return { ...rejection, ext }
   }
 
   get #isUnsupported(): boolean {

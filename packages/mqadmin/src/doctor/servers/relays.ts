@@ -4,7 +4,8 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { visible } from '@ringledger/base'
-import { answerOf, factOrDenial } from '../../client/fact.ts'
+import { RejectedError } from '../../client/errors.ts'
+import { factOrDenial } from '../../client/fact.ts'
 import { relayStatus } from '../../queries/relay-status.ts'
 import type { ClusterFacts, Finding, NodeFacts, RelayGap } from '../facts/facts.ts'
 import { responds } from '../facts/group-state.ts'
@@ -21,16 +22,19 @@ export async function relayGapsOf(
 ): Promise<RelayGap[]> {
   const running = new Set(nodes.filter(responds).map(({ address }) => address))
   const gapsAt = async (broker: string, relay: string): Promise<RelayGap[]> => {
-    const status = answerOf(await factOrDenial(relayStatus(inquiry.admin, relay)))
-    if (status === undefined) return []
-    const { replicas, nameServerProblem: problem } = status
-    if (problem === undefined) inquiry.skip("the relay's name servers", relay)
-    const gaps = replicas.flatMap(({ address, state }): RelayGap | [] =>
+    const fact = await factOrDenial(relayStatus(inquiry.admin, relay))
+    if (fact.kind !== 'answered') {
+      // Without a name server, a relay cannot check the caller, and tells only that.
+      const problem = fact.error instanceof RejectedError && fact.error.ext.nameServerProblem
+      return problem ? [{ broker, relay, state: 'noNameServer', problem }] : []
+    }
+    const { replicas, nameServerProblem } = fact.value
+    if (nameServerProblem === undefined) inquiry.skip("the relay's name servers", relay)
+    return replicas.flatMap(({ address, state }): RelayGap | [] =>
       running.has(address) && (state === 'unreachable' || state === 'unsupported')
         ? { broker, relay, address, state }
         : [],
     )
-    return problem ? [...gaps, { broker, relay, state: 'noNameServer', problem }] : gaps
   }
   const gaps = addresses.map(async ({ broker, address }) => {
     if ((await gapsAt(broker, address)).length === 0) return []
