@@ -4,9 +4,9 @@
  * port.
  */
 import assert from 'node:assert/strict'
-import { execFile, spawn } from 'node:child_process'
+import { execFile, execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { createInterface } from 'node:readline'
 import { test } from 'node:test'
@@ -26,6 +26,13 @@ async function run(line, variables = {}) {
   return (await promisify(execFile)(process.execPath, wordsOf(line), { env })).stdout
 }
 
+/** On Windows: no inherited entry, and only those of the user, SYSTEM and the administrators. */
+function assertPrivate(directory) {
+  if (process.platform !== 'win32') return assert.equal(statSync(directory).mode & 0o077, 0)
+  const list = execFileSync('icacls', [directory], { encoding: 'utf8' })
+  assert.deepEqual(list.match(/:\(\S+/g), Array(3).fill(':(OI)(CI)(F)'), list)
+}
+
 /** Starts a command, and waits for a line of its output. */
 async function started(context, command, pattern) {
   const child = spawn(process.execPath, wordsOf(command), { stdio: ['ignore', 'pipe', 'inherit'] })
@@ -42,6 +49,7 @@ test('a killed broker keeps topics of any name, and deletes one after a read', a
   const declared = topics.map((topic) => `--topic=${topic}`).join(' ')
   const dev = await started(context, `ringledger dev --port=0 --json --dir=dev ${declared}`, /^\{/)
   let broker = JSON.parse(dev.line)
+  for (const directory of ['dev', 'dev/store']) assertPrivate(directory)
   const admin = (line) => run(`mqadmin ${line} -n ${broker.nameServer}`)
   for (const topic of topics) await admin(`sendMessage -t ${topic} -p to-${topic}`)
   await assert.rejects(startBroker({ directory: 'dev' }), /in use/)
@@ -100,6 +108,7 @@ test('three replicas of a log trim it, and open again', async () => {
   for (const fill of ['first', 'second']) {
     const ledgers = await Promise.all(members.map(open))
     try {
+      assertPrivate('n1/dledger-n1')
       const leaderId = await ledgers[0].waitForLeader()
       const leader = ledgers[members.findIndex(({ id }) => id === leaderId)]
       const body = Buffer.alloc(100_000, fill)

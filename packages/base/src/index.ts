@@ -110,6 +110,7 @@ export {
   type Signature,
   systemFunction,
 } from './system/system-function.ts'
+export { makePrivateOnWindows } from './system/windows-access.ts'
 export {
   type Cell,
   type Column,

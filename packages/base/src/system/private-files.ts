@@ -1,7 +1,6 @@
 /**
  * Stores, backups and state files hold messages and secret keys. Invariant: only their owner can
- * read them, whatever the umask. Windows ignores modes, and Node.js cannot set its access control
- * lists, so a file there has those of its directory.
+ * read them, whatever the umask. Windows ignores modes: see windows-access.ts.
  */
 import { chmodSync, readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'

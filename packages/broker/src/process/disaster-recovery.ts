@@ -30,6 +30,7 @@ import {
 import { DISPATCH_NOTE, QUEUE_LIST } from '@ringledger/store/shared'
 import { readTableSnapshot, topicsWithHistoryIn } from '@ringledger/store/state'
 import { ledgerSettingsOf } from '../settings/ledger-settings.ts'
+import { makeNewStorePrivate } from './private-store.ts'
 import { supersedeWith } from './succession.ts'
 
 const PLAIN_LOCK = 'ringledger-lock'
@@ -79,6 +80,7 @@ export function restoreTargetOf(settings: NodeSettings): {
 } {
   const config = storeOf(settings)
   rejectOtherStore(settings)
+  makeNewStorePrivate(settings)
   const root = settings.storePathRootDir
   const broker = {
     brokerName: settings.brokerName,

@@ -1,11 +1,12 @@
 /** Starts one replica of a broker group from the main thread: a data replica, or a witness. */
-import { type DebugSink, type LogSink, makePrivate, onDisk } from '@ringledger/base'
+import type { DebugSink, LogSink } from '@ringledger/base'
 import { ResponseCode } from '@ringledger/protocol'
 import { isPlain, isWitness, type NodeSettings } from '@ringledger/settings'
 import type { ChangeBrokerGroups } from '../shared/broker-group-changes.ts'
 import type { TellProgress } from '../shared/start-progress.ts'
 import { FenceableReplica, type StartReplica } from './fenceable-replica.ts'
 import type { BrokerStatus, RunningBroker } from './node-state.ts'
+import { makeStorePrivate } from './private-store.ts'
 
 export type { BrokerStatus, RunningBroker }
 export type BrokerLog = LogSink
@@ -54,18 +55,6 @@ export async function startBroker(
   const replica = new FenceableReplica(settings, log, place, start)
   await replica.start()
   return replica
-}
-
-/** An earlier release, Apache's broker or an operator may have created these directories. */
-function makeStorePrivate(settings: NodeSettings): void {
-  const { storePathRootDir, storePathDLedgerCommitLog, storePathCommitLog } = settings
-  for (const path of [
-    storePathRootDir,
-    storePathDLedgerCommitLog,
-    ...storePathCommitLog.split(','),
-  ]) {
-    onDisk(`restriction of ${path} to its owner`, () => makePrivate(path))
-  }
 }
 
 async function rejectChange(): ReturnType<ChangeBrokerGroups> {

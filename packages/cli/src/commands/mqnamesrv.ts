@@ -1,6 +1,13 @@
 /** `mqnamesrv`: runs a name server until a signal stops it. */
 import { dirname } from 'node:path'
-import { LedgerError, logEvent, makeDirectory, makePrivate, sinkOf } from '@ringledger/base'
+import {
+  LedgerError,
+  logEvent,
+  makeDirectory,
+  makePrivate,
+  makePrivateOnWindows,
+  sinkOf,
+} from '@ringledger/base'
 import { loadNameServerConfig } from '@ringledger/config/name-server'
 import { describeTls } from '@ringledger/config/tls'
 import { runNameServer } from '@ringledger/name-server'
@@ -46,6 +53,7 @@ async function start(config: ReturnType<typeof loadNameServerConfig>): Promise<v
 
 function makeConfigDirectory(path: string): void {
   try {
+    makePrivateOnWindows(path)
     makeDirectory(path)
   } catch (error) {
     throw new LedgerError('BAD_CONFIG', `cannot create ${path} (kvConfigPath): ${error}`)

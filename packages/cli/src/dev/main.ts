@@ -10,6 +10,7 @@ import {
   keepMemorySmall,
   LedgerError,
   makeDirectory,
+  makePrivateOnWindows,
   releaseText,
   steadyHeapGrowth,
 } from '@ringledger/base'
@@ -67,6 +68,7 @@ async function whenStopped({ stopOnEof }: DevOptions): Promise<void> {
 function dataDirectory(given: string | undefined): string {
   try {
     if (given !== undefined) {
+      makePrivateOnWindows(given)
       makeDirectory(given)
       return resolve(given)
     }

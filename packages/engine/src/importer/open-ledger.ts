@@ -8,6 +8,7 @@ import {
   LedgerError,
   logEvent,
   makePrivate,
+  makePrivateOnWindows,
   onDisk,
   startWorker,
   whenEnded,
@@ -147,7 +148,10 @@ async function open(
   rejectPartialRestore(settings.store)
   const { directory, lockPath } = storeLayout(settings.store)
   // Not `rootDirectory`, which the application may use for other files too.
-  onDisk(`restriction of ${directory} to its owner`, () => makePrivate(directory))
+  onDisk(`restriction of ${directory} to its owner`, () => {
+    makePrivateOnWindows(directory)
+    makePrivate(directory)
+  })
   await waitForHolder(lockPath, (line) =>
     logEvent(log, line, 'disk.store_locked', { path: lockPath }),
   )

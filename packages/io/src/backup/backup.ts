@@ -10,7 +10,13 @@ import { existsSync, mkdirSync } from 'node:fs'
 import { rename, rm } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
 import { setTimeout as pauseFor } from 'node:timers/promises'
-import { isWithin, LedgerError, makeDirectory, PRIVATE_DIRECTORY } from '@ringledger/base'
+import {
+  isWithin,
+  LedgerError,
+  makeDirectory,
+  makePrivateOnWindows,
+  PRIVATE_DIRECTORY,
+} from '@ringledger/base'
 import { ENTRY_HEADER_BYTES, entryIndex, entryMagic, MAGIC_NORMAL } from '@ringledger/protocol'
 import { NodeDisk } from '../disk/disk-node.ts'
 import { type StoreConfig, type StoreLayout, storeLayout } from '../files/config.ts'
@@ -141,6 +147,7 @@ function claimTarget(to: string, layout: StoreLayout): void {
     const hint = isInterrupted ? ', or delete it if it is left from an interrupted backup' : ''
     throw new LedgerError('BAD_REQUEST', `${to} is not empty; choose a new directory${hint}`)
   }
+  makePrivateOnWindows(to)
   makeDirectory(to)
   // Fails if another backup has claimed the directory since the check.
   mkdirSync(join(to, Part.LOG), PRIVATE_DIRECTORY)

@@ -1,7 +1,7 @@
 /** Shared by the operations on a stopped store: locking it and preserving file ownership. */
 import { existsSync, lchownSync, readdirSync, statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { LedgerError } from '@ringledger/base'
+import { LedgerError, makePrivateOnWindows } from '@ringledger/base'
 import type { Disk, StoreLock } from '../disk/disk.ts'
 import { NodeDisk } from '../disk/disk-node.ts'
 import { LOCK_REFRESH_MS } from '../disk/lock.ts'
@@ -50,6 +50,7 @@ export async function withStoppedStore<Result>(
   const disk = new NodeDisk()
   const { uid, gid } = statSync(nearestExisting(layout.directory))
   const created = [layout.directory, ...directories].flatMap(missingAncestors)
+  makePrivateOnWindows(layout.directory)
   disk.makeDirectory(layout.directory)
   const lock = disk.lock(layout.lockPath)
   const refreshes = setInterval(() => {

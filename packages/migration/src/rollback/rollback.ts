@@ -7,7 +7,13 @@
 import { existsSync, readdirSync, renameSync, rmSync, statSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { isWithin, LedgerError, makeDirectory, syncDirectory } from '@ringledger/base'
+import {
+  isWithin,
+  LedgerError,
+  makeDirectory,
+  makePrivateOnWindows,
+  syncDirectory,
+} from '@ringledger/base'
 import { type LogFile, listLogFiles } from '../check/store-files.ts'
 import { rejectSmallDisk } from '../preconditions.ts'
 import { RollbackRejected } from '../rejected.ts'
@@ -35,6 +41,7 @@ export async function rollbackStore(options: RollbackOptions): Promise<RollbackR
   const target = resolve(options.target)
   rejectTarget(target, source)
   const part = `${target}.part`
+  makePrivateOnWindows(part)
   makeDirectory(part)
   const file = new ProgressFile(part, source)
   const found = file.read()

@@ -9,6 +9,7 @@ import { dirname, join, resolve } from 'node:path'
 import {
   isMisdecoded,
   makeDirectory,
+  makePrivateOnWindows,
   NOT_UTF8,
   onDisk,
   PRIVATE_FILE,
@@ -91,7 +92,10 @@ export function addContexts(program: Command, io: AdminIo, environment: Environm
   const change = (to: (before: Contexts) => Contexts, said: string): void => {
     const path = fileOf(environment)
     const text = `${JSON.stringify(to(load(environment)), null, 2)}\n`
-    onDisk(`write of ${path}`, () => makeDirectory(dirname(path)))
+    onDisk(`write of ${path}`, () => {
+      makePrivateOnWindows(dirname(path))
+      makeDirectory(dirname(path))
+    })
     replaceFile(path, Buffer.from(text), PRIVATE_FILE)
     io.stdout.write(`${said}\n`)
   }

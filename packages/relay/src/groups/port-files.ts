@@ -19,6 +19,7 @@ import {
   isIdentifier,
   LedgerError,
   makeDirectory,
+  makePrivateOnWindows,
   PRIVATE_FILE,
   syncDirectory,
 } from '@ringledger/base'
@@ -40,6 +41,7 @@ export class PortFiles {
   constructor(directory: string) {
     this.#directory = directory
     try {
+      makePrivateOnWindows(directory)
       makeDirectory(directory)
       accessSync(directory, constants.W_OK)
     } catch (error) {

@@ -11,7 +11,12 @@ import { dirname, join, toNamespacedPath } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
-import { PRIVATE_DIRECTORY, PRIVATE_FILE, SYNC_ONLY_FLAGS } from '@ringledger/base'
+import {
+  makePrivateOnWindows,
+  PRIVATE_DIRECTORY,
+  PRIVATE_FILE,
+  SYNC_ONLY_FLAGS,
+} from '@ringledger/base'
 import {
   type ByteRange,
   type ListPage,
@@ -29,6 +34,7 @@ export class DirectoryStore implements ObjectStore {
   readonly location: string
   readonly #bucket: string
   readonly #root: string
+  #isPrivate = false
 
   constructor(settings: ObjectStoreSettings) {
     this.location = locationOf(settings)
@@ -38,6 +44,8 @@ export class DirectoryStore implements ObjectStore {
 
   put(key: string, bytes: Buffer): Promise<boolean> {
     return this.#request('PUT', key, async (path) => {
+      if (!this.#isPrivate) makePrivateOnWindows(this.#root)
+      this.#isPrivate = true
       const directory = dirname(path)
       const created = await mkdir(directory, { recursive: true, mode: PRIVATE_DIRECTORY })
       const draft = join(directory, DRAFT + randomUUID())

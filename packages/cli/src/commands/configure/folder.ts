@@ -13,7 +13,7 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
-import { LedgerError, parseProperties } from '@ringledger/base'
+import { LedgerError, makePrivateOnWindows, parseProperties } from '@ringledger/base'
 import { reject } from './broker-group-plan.ts'
 
 /** Where the units of systemd expect the package. */
@@ -74,8 +74,10 @@ export function rejectExisting(directory: string, files: Files, option: string):
 export function writeFolder(path: string, files: Files, option: string): string {
   const directory = resolve(path)
   try {
+    makePrivateOnWindows(directory)
     for (const [name, text] of files) replaceFile(join(directory, name), text)
   } catch (error) {
+    if (error instanceof LedgerError) throw error
     const { code } = error as NodeJS.ErrnoException
     const message = `cannot write to ${directory} (${code}); choose another directory with ${option}`
     throw new LedgerError('BAD_CONFIG', message, { cause: error })

@@ -1,7 +1,7 @@
 /** exportMetadata and exportConfigs: write topics, consumer groups and settings to JSON files. */
 import { writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { makeDirectory, PRIVATE_FILE } from '@ringledger/base'
+import { makeDirectory, makePrivateOnWindows, PRIVATE_FILE } from '@ringledger/base'
 import {
   asJsonObject,
   isDlqTopic,
@@ -144,6 +144,7 @@ export const exportConfigs: AdminCommand<{ clusterName: string; filePath?: strin
 function written(directory: string = DEFAULT_DIRECTORY, name: string, result: object): View {
   const path = resolve(join(directory, name))
   try {
+    makePrivateOnWindows(directory)
     makeDirectory(resolve(directory))
     writeFileSync(path, `${stringifyJson(result)}\n`, { mode: PRIVATE_FILE })
   } catch (error) {
