@@ -209,6 +209,28 @@ for (const [name, holderBehindMs, ownAheadMs] of [
   })
 }
 
+test('without /proc, the holder on another host is not looked up among the own processes', async (t) => {
+  const path = await lockPath(t)
+  const { readFileSync } = fs
+  t.mock.method(fs, 'readFileSync', (file, options) =>
+    readFileSync(String(file).startsWith('/proc/') ? `${path}.missing` : file, options),
+  )
+  const host = t.mock.method(os, 'hostname', () => 'east')
+  syncBuiltinESMExports()
+  t.after(() => {
+    t.mock.restoreAll()
+    syncBuiltinESMExports()
+  })
+  const lock = lockStore(path)
+  const text = await readFile(path, 'utf8')
+  lock.release()
+  await writeFile(path, text.replace(/"processId":\d+/, '"processId":999999999'))
+  host.mock.mockImplementation(() => 'west')
+  rejected(path, /on another host/)
+  host.mock.mockImplementation(() => 'east')
+  lockStore(path).release()
+})
+
 test('a holder notices that its lock was taken by another process', async (t) => {
   const path = await lockPath(t)
   const lock = lockStore(path)

@@ -26,7 +26,7 @@ import {
   writeFileSync,
   writeSync,
 } from 'node:fs'
-import { uptime } from 'node:os'
+import { hostname, uptime } from 'node:os'
 import { dirname } from 'node:path'
 import { setTimeout as pauseFor } from 'node:timers/promises'
 import {
@@ -58,6 +58,7 @@ interface Holder {
    * if there is no /proc.
    */
   readonly startTime: string
+  /** The host's name if there is no /proc, because a process id means nothing on another host. */
   readonly bootId: string
   readonly namespace: string
   /** The holder keeps the file open while it lives. Lock files of earlier releases lack this. */
@@ -342,7 +343,7 @@ function describe(processId: number): Holder {
   return {
     processId,
     startTime: startTimeOf(processId) ?? '',
-    bootId: readIfThere('/proc/sys/kernel/random/boot_id')?.trim() ?? '',
+    bootId: readIfThere('/proc/sys/kernel/random/boot_id')?.trim() ?? hostname(),
     namespace: namespaceOfSelf(),
     isOpen: true,
   }
