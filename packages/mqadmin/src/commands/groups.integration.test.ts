@@ -98,6 +98,8 @@ test("getConsumerConfig does not make Apache's broker create the consumer group"
   )
   assert.match((await cluster.run('getConsumerConfig', '-g', 'new')).err, /no broker has/)
   assert.equal((await cluster.run('getConsumerConfig', '-g', 'old')).code, 0)
+  broker.handlers.set(201, () => ({ code: 16, remark: 'not yours' }))
+  assert.match((await cluster.run('getConsumerConfig', '-g', 'new')).err, /not yours/)
   assert.deepEqual(broker.asked(352), [{ group: 'old' }])
 })
 

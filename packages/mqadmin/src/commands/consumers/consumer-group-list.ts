@@ -42,7 +42,7 @@ export async function allConsumerGroups(admin: Admin): Promise<string[]> {
   for (const broker of await clusterBrokers(admin)) {
     const address = respondingAddress(broker)
     if (address === undefined) continue
-    for (const group of (await groupNamesAt(admin, address)) ?? []) {
+    for (const group of (await groupNamesAt(admin, address, ResponseCode.NO_PERMISSION)) ?? []) {
       if (!isSystemGroup(group)) names.add(group)
     }
   }
@@ -56,17 +56,25 @@ export async function allConsumerGroups(admin: Admin): Promise<string[]> {
   return [...names].sort(compare)
 }
 
-async function groupNamesAt(admin: Admin, address: string): Promise<string[] | undefined> {
+/** Undefined if the broker lacks the request, or rejects it with one of these codes. */
+async function groupNamesAt(
+  admin: Admin,
+  address: string,
+  ...accept: number[]
+): Promise<string[] | undefined> {
   const response = await admin.invokeBroker(address, {
     code: RequestCode.GET_ALL_SUBSCRIPTIONGROUP_CONFIG,
-    accept: [ResponseCode.NO_PERMISSION, ResponseCode.REQUEST_CODE_NOT_SUPPORTED],
+    accept: [...accept, ResponseCode.REQUEST_CODE_NOT_SUPPORTED],
   })
   if (response.code !== ResponseCode.SUCCESS) return undefined
   const table = asJsonObject(parseJsonBody(response.body), 'the consumer groups')
   return Object.keys(asJsonObject(table.subscriptionGroupTable ?? {}, 'subscriptionGroupTable'))
 }
 
-/** Apache's broker, which lacks this probe, creates a consumer group whose settings are queried. */
+/**
+ * Apache's broker, which lacks this probe, creates a consumer group whose settings are queried.
+ * @throws RejectedError if the user may not list its consumer groups, and so cannot rule that out
+ */
 async function wouldCreate(admin: Admin, address: string, group: string): Promise<boolean> {
   const request = {
     code: RequestCode.GET_MESSAGE_ACCOUNTING,
