@@ -109,7 +109,7 @@ function checkSends(exchanges: readonly Exchange[], scenario: Scenario): void {
 
 /** Deduplication must read the earlier copy, whose corruption nobody may have noticed until now. */
 function awaitsRepair({ about, response }: Exchange, { faults }: Scenario): boolean {
-  // docs/limitations.md: "While the earlier copy is corrupt, the retry fails until it is
+  // docs/design/hot-path.md: "While the earlier copy is corrupt, the retry fails until it is
   // repaired."
   const isCorrupt = response?.remark?.includes('the log is corrupt') === true
   return isCorrupt && about.startsWith('once-') && faults.rot > 0

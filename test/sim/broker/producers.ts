@@ -309,8 +309,8 @@ export class Producers implements Model {
     const ext = { producerGroup: 'P', topic: sent.topic, recallHandle }
     const response = await client.ask({ code: RequestCode.RECALL_MESSAGE, ext }, sent.name)
     if (response?.code !== ResponseCode.SUCCESS) return
-    // docs/limitations.md: "a recall fails if its message was delivered early, unless retention has
-    // deleted it since"
+    // docs/design/replicated-state.md: "a recall fails if its message was delivered early, unless
+    // retention has deleted it since"
     const isKnown = sent.copies.some((copy) => !history.isDeleted(copy))
     ensure(!isKnown, `the recall of ${sent.name} is acknowledged after its delivery`)
     sent.forbidden = 'was recalled'

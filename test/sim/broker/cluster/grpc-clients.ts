@@ -91,8 +91,8 @@ export function startPlain(world: Outside, topic: string, kinds: readonly string
     )
     // Another attempt has its own handle.
     // docs/concepts/delivery.md: "retry, and expect a duplicate"
-    // docs/limitations.md: "a recall fails if its message was delivered early, unless retention has
-    // deleted it since"
+    // docs/design/replicated-state.md: "a recall fails if its message was delivered early, unless
+    // retention has deleted it since"
     const mayBeDeleted = world.groups.some(({ scenario, history }) => {
       return scenario.faults.clockStep > 0 && history.deletedBelow > 0
     })

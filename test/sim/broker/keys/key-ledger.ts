@@ -108,7 +108,7 @@ export class KeyLedger {
   #isReleased(message: Keyed, delivery: Delivery): boolean {
     // docs/design/pop.md: "A deleted message releases its key as soon as no consumer holds it"
     if (delivery.hasFailed) return this.#isDeleted(message)
-    // docs/limitations.md: "Its key may continue while a consumer still has it"
+    // docs/design/pop.md: "Its key may continue while a consumer still has it"
     return this.#isDeletedAtFailover(message, delivery)
   }
 
