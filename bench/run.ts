@@ -128,7 +128,8 @@ function compareWith(baseline: Baseline, run: Run): Comparison {
 
 async function main(): Promise<number> {
   if (process.argv.length === 2) return await tour()
-  if (process.argv[2] === 'publish') return await publish(process.argv.slice(3))
+  // A load that has hung would keep the process alive.
+  if (process.argv[2] === 'publish') process.exit(await publish(process.argv.slice(3)))
   const given = readArguments(process.argv.slice(2))
   if (given.help) process.stdout.write(HELP)
   else if (given.list) await list()

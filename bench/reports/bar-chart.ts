@@ -18,7 +18,7 @@ const FOOT_HEIGHT = 40
 const OURS = '#0b5fa5'
 const OTHERS = '#b8bec6'
 const NOTE = 'Each section has its own scale. Lower latency and higher throughput are better.'
-const REJECTED_NOTE = '* Rejected some sends, which are not counted.'
+const REJECTED_NOTE = '* Overloaded; rejected sends are not counted.'
 
 export function barChart(plot: Plot, points: readonly Point[]): string {
   const columnWidth = (WIDTH - BARS_LEFT - MARGIN) / plot.figures.length

@@ -36,19 +36,11 @@ export async function untilIdle(): Promise<void> {
 
 /** Needs Linux. @throws UsageError when other programs were busy meanwhile */
 export async function undisturbed<Result>(measure: () => Promise<Result>): Promise<Result> {
-  const otherShare = watchOthers()
-  const result = await measure()
-  checkShare(otherShare())
-  return result
-}
-
-/** Needs Linux. The result returns the share of the CPU time that other programs have used since. */
-export function watchOthers(): () => number {
   const [before, startMs] = [otherTicks(processTimes(), process.pid), performance.now()]
-  return () => {
-    const usedMs = (otherTicks(processTimes(), process.pid) - before) * TICK_MS
-    return Math.max(0, usedMs) / (performance.now() - startMs) / cpus().length
-  }
+  const result = await measure()
+  const usedMs = (otherTicks(processTimes(), process.pid) - before) * TICK_MS
+  checkShare(usedMs / (performance.now() - startMs) / cpus().length)
+  return result
 }
 
 /** Leaves out `own` with its descendants, and kernel threads, which do the benchmark's I/O. */

@@ -10,7 +10,7 @@ import { ratesOf, tourPicture } from './tour-picture.ts'
 test('the picture has this machine, and every system of the performance page', () => {
   const page = readFileSync(new URL('../../docs/performance.md', import.meta.url), 'utf8')
   const rates = ratesOf(page)
-  assert.ok(rates.length >= 4 && rates[0]?.name === 'RingLedger')
+  assert.ok(rates.length >= 2 && rates[0]?.name === 'RingLedger')
   const group = 'three nodes'
   const points = [
     { group, at: 0, label: '', figures: { messagesPerSecond: 123_456 } },

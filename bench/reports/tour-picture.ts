@@ -1,9 +1,10 @@
 /**
  * The chart of the default run: this machine's throughput beside that of other systems, which comes
- * from the first table of docs/performance.md and was measured on the machine that the page names.
+ * from the comparison in docs/performance.md and was measured on the machine that the page names.
  */
 import { readFileSync } from 'node:fs'
 import type { Outcome } from '../scenarios/scenario.ts'
+import { mediansOf } from './page-tables.ts'
 import { escapeText } from './plot-svg.ts'
 import { type Machine, machineLine } from './report.ts'
 
@@ -25,19 +26,9 @@ const SYNC_NOTE =
 
 /** The throughputs at 4 × 64, as the page has them. @throws Error when its table is not there */
 export function ratesOf(page: string): Bar[] {
-  const row = (start: string): string[] => {
-    const line = page.split('\n').find((one) => one.startsWith(start))
-    if (line === undefined) throw new Error(`docs/performance.md has no row ${start}`)
-    return line.split('|').map((cell) => cell.trim())
-  }
-  // What stands in brackets is too long for a picture.
-  const names = row('| | RingLedger |').map((name) => name.replace(/ \(.*\)/, ''))
-  return row('| 4 × 64 |')
-    .map((cell, at) => ({
-      name: names[at] ?? '',
-      perSecond: Number(/^\**(\d[\d,]*)/.exec(cell)?.[1]?.replaceAll(',', '')),
-    }))
-    .filter(({ name, perSecond }) => name !== '' && perSecond > 0)
+  const [row] = mediansOf(page, '4 × 64')
+  if (row === undefined) throw new Error('docs/performance.md has no row 4 × 64')
+  return [...row].flatMap(([name, perSecond]) => (perSecond > 0 ? [{ name, perSecond }] : []))
 }
 
 /** A result of the default run. */

@@ -87,7 +87,7 @@ export interface Context extends Effort {
 }
 
 /** @throws Error unless the parameter is a number above zero */
-export function numberParameter({ parameters }: Context, name: string): number {
+export function numberParameter({ parameters }: Pick<Context, 'parameters'>, name: string): number {
   const value = Number(parameters[name])
   if (value > 0 && Number.isFinite(value)) return value
   throw new Error(`--with ${name}=${parameters[name]}: it must be a number above zero`)

@@ -1,25 +1,28 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
+import { Figures } from '../../bench/reports/publish/figures.ts'
+import { publishedResults } from '../../bench/reports/publish/results.ts'
 import {
-  SIZING_FILE,
+  costsOf,
   SIZING_PAGE,
   sizingPage,
-  withThreadCosts,
+  threadCostTable,
 } from '../../bench/reports/publish/sizing-page.ts'
 import { ROOT } from './sources.ts'
 
+const published = costsOf(new Figures(publishedResults(ROOT)))
+
 test('the sizing guide and its costs follow from their measurement (npm run docs)', () => {
-  assert.equal(readFileSync(`${ROOT}/${SIZING_PAGE}`, 'utf8'), sizingPage())
+  assert.equal(readFileSync(`${ROOT}/${SIZING_PAGE}`, 'utf8'), sizingPage(published))
   const page = readFileSync(`${ROOT}/docs/performance.md`, 'utf8')
-  assert.equal(page, withThreadCosts(page))
+  assert.ok(page.includes(threadCostTable(published)))
 })
 
 test('three servers are planned for half of their scarcest resource', () => {
-  const sizing = JSON.parse(readFileSync(SIZING_FILE, 'utf8'))
   const idle = { coreUs: 0, brokerUs: 0, networkUs: 0, allUs: 0, followersUs: 0 }
   const costs = {
-    ...sizing.costs,
+    ...published,
     'generator-grpc-send': { coreUs: 20, brokerUs: 10, networkUs: 0, allUs: 40, followersUs: 20 },
     'generator-grpc-full': { ...idle, coreUs: 5, brokerUs: 9, networkUs: 1, allUs: 20 },
     'generator-grpc-single': {
@@ -33,7 +36,7 @@ test('three servers are planned for half of their scarcest resource', () => {
     'generator-remoting-full': { ...idle, networkUs: 100 },
     'generator-remoting-single': { ...idle, networkUs: 10 },
   }
-  const page = sizingPage({ ...sizing, costs })
+  const page = sizingPage(costs)
   for (const row of [
     'gRPC: batches, 1 | 20,000 | 60,000 | 60,000 | 120,000 | 180,000\\*',
     'gRPC: batches, 10 | 5,000 | 15,000 | 15,000 | 30,000 | 45,000',

@@ -23,19 +23,17 @@ export function flowClassPath(protocol: Protocol): string {
   return classes + delimiter + jars
 }
 
-/** With `optimizes`, the JVM uses its optimizing compiler, which needs a long warm-up. */
-export function javaApplications(optimizes: boolean): StartApplications {
-  return (
-    { address, nameServer, access: { credentials, isSecure } = {} },
-    protocol,
-    subscribed,
-  ) => {
-    const names = [subscribed.topics.join(), subscribed.readers.map(({ group }) => group).join()]
-    const keys = credentials ? [credentials.accessKey, credentials.secretKey] : []
-    const access = [isSecure ? 'tls' : 'plain', ...keys]
-    const words = [protocol === 'grpc' ? address : nameServer, ...names, `${BODY_BYTES}`, ...access]
-    return startJavaClients(newHome(), protocol, words, optimizes)
-  }
+/** The JVM does without its optimizing compiler, which needs a long warm-up. */
+export const javaApplications: StartApplications = (
+  { address, nameServer, access: { credentials, isSecure } = {} },
+  protocol,
+  subscribed,
+) => {
+  const names = [subscribed.topics.join(), subscribed.readers.map(({ group }) => group).join()]
+  const keys = credentials ? [credentials.accessKey, credentials.secretKey] : []
+  const access = [isSecure ? 'tls' : 'plain', ...keys]
+  const words = [protocol === 'grpc' ? address : nameServer, ...names, `${BODY_BYTES}`, ...access]
+  return startJavaClients(newHome(), protocol, words, false)
 }
 
 interface Home {

@@ -29,7 +29,7 @@ interface Shape extends Pick<FlowLoad, 'messagesPerSecond' | 'consumerGroups'> {
 
 /** The throughput at which the default run reports end-to-end latency. */
 export const HEADLINE_PER_SECOND = 5000
-export const FAN_OUT_PER_SECOND = 2000
+const FAN_OUT_PER_SECOND = 2000
 
 const THROUGHPUTS: readonly Shape[] = [1000, HEADLINE_PER_SECOND, 10_000].map((perSecond) => ({
   name: `${perSecond.toLocaleString('en-US')} msg/s`,
@@ -92,14 +92,9 @@ export const HEADLINE_PLOTS: readonly Plot[] = [
 ]
 
 export async function measureEndToEnd(peers: readonly FlowPeer[], context: Context): Promise<void> {
-  const times = { warmupSeconds: context.quick ? 0.2 : 1, seconds: context.seconds }
   const names = someOf('with cases', context.parameters.cases, [...END_TO_END_SHAPES.keys()])
   const shapes = names.map((name) => END_TO_END_SHAPES.get(name) as Shape)
-  const cases = shapes.map((shape) => ({
-    name: shape.name,
-    measure: (running: RunningFlowPeer) => running.flow({ ...shape, ...times }, context.consumer),
-  }))
-  const results = await measureCases(peers, [cases], context)
+  const results = await measureCases(peers, [flowCases(shapes, context)], context)
   reportRatios(results, ['p50Ms', 'p99Ms'], context)
 }
 
@@ -118,21 +113,38 @@ export async function measureCatchUps(peers: readonly FlowPeer[], context: Conte
  * the disk stays busy for a while after the sends at full speed.
  */
 export async function measureHeadline(peers: readonly FlowPeer[], context: Context): Promise<void> {
-  const { seconds } = context
-  const times = { warmupSeconds: context.quick ? 0.2 : 1, seconds }
-  const cases: Case[] = [
-    ...HEADLINE_FLOWS.map((shape) => ({
-      name: shape.name,
-      measure: (running: RunningFlowPeer) => running.flow({ ...shape, ...times }, context.consumer),
-    })),
-    ...SHAPES.toReversed().map((shape) => ({
-      name: shape.name,
-      measure: (running: RunningFlowPeer) => running.send(shape, seconds),
-    })),
-  ]
+  const cases = [...flowCases(HEADLINE_FLOWS, context), ...sendCases(SHAPES.toReversed(), context)]
   const results = await measureCases(peers, [cases.concat(...backlogRuns(context))], context)
   const throughputs = ['acknowledgedPerSecond', 'soloPerSecond', 'backlogPerSecond']
   reportRatios(results, [...throughputs, 'p50Ms', 'p99Ms', 'besideP99Ms'], context)
+}
+
+/** The first latency and the first throughput of {@link measureHeadline}. */
+export async function measureLatencyAndSends(
+  peers: readonly FlowPeer[],
+  context: Context,
+): Promise<void> {
+  const cases = [
+    ...flowCases(HEADLINE_FLOWS.slice(0, 1), context),
+    ...sendCases(SHAPES.slice(0, 1), context),
+  ]
+  const results = await measureCases(peers, [cases], context)
+  reportRatios(results, ['acknowledgedPerSecond', 'p50Ms', 'p99Ms'], context)
+}
+
+function flowCases(shapes: readonly Shape[], { quick, seconds, consumer }: Context): Case[] {
+  const times = { warmupSeconds: quick ? 0.2 : 1, seconds }
+  return shapes.map((shape) => ({
+    name: shape.name,
+    measure: (running) => running.flow({ ...shape, ...times }, consumer),
+  }))
+}
+
+function sendCases(shapes: typeof SHAPES, { seconds }: Context): Case[] {
+  return shapes.map((shape) => ({
+    name: shape.name,
+    measure: (running) => running.send(shape, seconds),
+  }))
 }
 
 function backlogRuns(context: Context): Case[][] {

@@ -219,7 +219,7 @@ test('bars of one unit share a scale within their section', () => {
   const widths = [...svg.matchAll(/width="(\d+)" height="17"/g)].map(([, width]) => Number(width))
   assert.deepEqual(widths, [37, 147, 147, 73, 1, 1])
   assert.ok(svg.includes('x &lt; y'))
-  assert.match(svg, />z \*<.*Rejected some sends/s)
+  assert.match(svg, />z \*<.*Overloaded/s)
   assert.doesNotMatch(svg, /NaN|hidden|absent/)
   const outcomes = [{ name: 'peers/end-to-end', plots: END_TO_END_PLOTS, points }]
   assert.deepEqual(

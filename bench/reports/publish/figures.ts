@@ -4,6 +4,8 @@ import { UsageError } from '../../arguments.ts'
 import type { MetricsSnapshot } from '../../scenarios/scenario.ts'
 import { metricText } from '../figures-table.ts'
 import { median } from '../median.ts'
+import { STAR } from '../page-tables.ts'
+import { Load } from './names.ts'
 import type { Measurement, Results } from './results.ts'
 
 export interface Row {
@@ -13,6 +15,8 @@ export interface Row {
   readonly metric: string
 }
 
+/** At a fixed throughput, a median above this is the wait in a growing queue. */
+export const OVERLOADED_P50_MS = 100
 const NONE = '–'
 const MAX_CAUSE_CHARACTERS = 160
 
@@ -33,7 +37,7 @@ export class Figures {
     return metricText(metric, this.median(system, name, metric))
   }
 
-  /** The median, the range, and a star if messages were rejected; or the cause of a failure. */
+  /** The median, the range, and a star if the system was overloaded; or the cause of a failure. */
   cell(system: string, name: string, metric: string): string {
     const rounds = this.#rounds(system, name)
     if (rounds.length === 0) return ''
@@ -48,34 +52,56 @@ export class Figures {
     const range = [Math.min(...values), Math.max(...values)].map((value) =>
       metricText(metric, rounded(metric, value)),
     )
-    const star = this.#rejections(system, name) > 0 ? ' \\*' : ''
+    const star = this.#isOverloaded(system, name) ? STAR : ''
     const brackets = values.length > 1 ? ` (${range.join('–')})` : ''
     return `${this.text(system, name, metric)}${brackets}${star}`
   }
 
-  /** A column for each system. The best median of a row is bold. */
+  /** The cells of one row. If several have a median, the best is bold. */
+  ranked(places: readonly Pick<Measurement, 'system' | 'name'>[], metric: string): string[] {
+    const sign = /(PerSecond|Share)$/.test(metric) ? 1 : -1
+    const scores = places.map(({ system, name }) => sign * this.median(system, name, metric))
+    const finite = scores.filter(Number.isFinite)
+    const best = finite.length > 1 ? Math.max(...finite) : Number.NaN
+    return places.map(({ system, name }, at) => {
+      const cell = this.cell(system, name, metric)
+      return scores[at] === best ? cell.replace(/^\S+/, '**$&**') : cell
+    })
+  }
+
+  /** A column for each system. */
   comparison(corner: string, systems: readonly string[], rows: readonly Row[]): string {
     const lines = rows.map(({ label, name, metric }) => {
-      const sign = /(PerSecond|Share)$/.test(metric) ? 1 : -1
-      const scores = systems.map((system) => sign * this.median(system, name, metric))
-      const best = Math.max(...scores.filter(Number.isFinite))
-      const cells = systems.map((system, at) => {
-        const cell = this.cell(system, name, metric)
-        return scores[at] === best ? cell.replace(/^\S+/, '**$&**') : cell
-      })
-      return [label, ...cells]
+      const places = systems.map((system) => ({ system, name }))
+      return [label, ...this.ranked(places, metric)]
     })
     return table([corner, ...systems], lines)
   }
 
-  /** For a chart. */
-  medians(system: string, name: string, metrics: readonly string[]): MetricsSnapshot {
-    const entries = metrics.map((metric) => [metric, this.median(system, name, metric)])
-    return { ...Object.fromEntries(entries), failed: this.#rejections(system, name) }
+  /** A row for each load of one system. `columns` has the metrics by their headings. */
+  byLoad(
+    corner: string,
+    system: string,
+    names: readonly string[],
+    columns: Readonly<Record<string, string>>,
+  ): string {
+    const rows = names.map((name) => [
+      name,
+      ...Object.values(columns).map((metric) => this.cell(system, name, metric)),
+    ])
+    return table([corner, ...Object.keys(columns)], rows)
   }
 
-  #rejections(system: string, name: string): number {
-    return this.#values(system, name, 'failed').reduce((sum, count) => sum + (count || 0), 0)
+  /** `failed` is 1 for an overloaded system, which a chart marks. */
+  medians(system: string, name: string, metrics: readonly string[]): MetricsSnapshot {
+    const entries = metrics.map((metric) => [metric, this.median(system, name, metric)])
+    return { ...Object.fromEntries(entries), failed: Number(this.#isOverloaded(system, name)) }
+  }
+
+  #isOverloaded(system: string, name: string): boolean {
+    const exceeds = (metric: string, limit: number): boolean =>
+      this.#values(system, name, metric).some((value) => value > limit)
+    return exceeds('failed', 0) || (name === Load.END_TO_END && exceeds('p50Ms', OVERLOADED_P50_MS))
   }
 
   #rounds(system: string, name: string): Measurement[] {

@@ -1,13 +1,14 @@
-/** Writes what shows the published results: the performance page, both READMEs, and charts. */
+/** Writes what shows the published results: the performance page, the sizing guide, the READMEs. */
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { COMPARED_KINDS } from '../../load/kinds/cells.ts'
+import { UsageError } from '../../arguments.ts'
 import { barChart } from '../bar-chart.ts'
+import { PERFORMANCE_PAGE as PAGE } from '../page-tables.ts'
 import { Figures } from './figures.ts'
-import { GROUPS, KIND_LABELS, performancePage, SINGLES } from './performance-page.ts'
-import { Load, System } from './plan.ts'
-import type { Results } from './results.ts'
-import { PERFORMANCE_PAGE as PAGE, separateSectionsOf } from './separate-sections.ts'
+import { Load, System } from './names.ts'
+import { GROUPS, performancePage } from './performance-page.ts'
+import { PUBLISHED_FILE, publishedResults } from './results.ts'
+import { costsOf, SIZING_PAGE, sizingPage } from './sizing-page.ts'
 import { writeSummaries } from './summaries.ts'
 
 /** What {@link writePages} may change. */
@@ -15,49 +16,42 @@ export const WRITTEN_PATHS: readonly string[] = [
   PAGE,
   'README.md',
   'README.zh-CN.md',
+  SIZING_PAGE,
   'docs/images',
 ]
 
-/** Also deletes the charts that only the previous page showed. */
-export function writePages(root: string, results: Results): void {
-  const read = (path: string): string => readFileSync(join(root, path), 'utf8')
-  const { conditions } = results
+/** @throws UsageError without the results from which the sizing guide and the charts are made */
+export function checkPublishable(figures: Figures): void {
+  const needed = [
+    figures.median(System.GROUP, Load.SENDS, 'acknowledgedPerSecond'),
+    ...Object.values(costsOf(figures)).map(({ allUs }) => allUs),
+  ]
+  if (needed.every(Number.isFinite)) return
+  const systems = `"${System.GROUP}" and "${System.THREADS}"`
+  throw new UsageError(`${PUBLISHED_FILE} needs the results of ${systems}; measure them first`)
+}
+
+/** From the published results of `root`. Deletes the charts that only the previous page showed. */
+export function writePages(root: string): void {
+  const results = publishedResults(root)
   const figures = new Figures(results)
-  const page = performancePage(figures, conditions) + separateSectionsOf(read(PAGE))
+  checkPublishable(figures)
   const files = {
-    [PAGE]: page,
-    'docs/images/kinds.svg': kindsChart(figures),
+    [PAGE]: performancePage(figures, results.conditions),
     'docs/images/end-to-end-latency.svg': latencyChart(figures),
   }
-  for (const [, chart] of read(PAGE).matchAll(/\]\((images\/[\w-]+\.svg)\)/g)) {
+  const previous = readFileSync(join(root, PAGE), 'utf8')
+  for (const [, chart] of previous.matchAll(/\]\((images\/[\w-]+\.svg)\)/g)) {
     rmSync(join(root, `docs/${chart}`), { force: true })
   }
   for (const [path, text] of Object.entries(files)) writeFileSync(join(root, path), text)
-  writeSummaries(root)
+  writeDerivedPages(root)
 }
 
-function kindsChart(figures: Figures): string {
-  const metrics = ['messagesPerSecond']
-  const labels = [System.GROUP, System.APACHE]
-  const points = COMPARED_KINDS.flatMap((kind) =>
-    SINGLES.map((system, at) => {
-      return {
-        group: KIND_LABELS[kind],
-        at,
-        label: labels[at] ?? '',
-        figures: figures.medians(system, kind, metrics),
-      }
-    }),
-  )
-  const x =
-    'One broker each, synced to disk. A message of 1 KiB counts once it is visible in its topic.'
-  const plot = {
-    title: 'Throughput by kind of message',
-    x,
-    figures: metrics,
-    bars: Object.values(KIND_LABELS),
-  }
-  return `${barChart(plot, points)}\n`
+/** The sizing guide and the READMEs, which also depend on other sources. */
+export function writeDerivedPages(root: string): void {
+  writeFileSync(join(root, SIZING_PAGE), sizingPage(costsOf(new Figures(publishedResults(root)))))
+  writeSummaries(root)
 }
 
 function latencyChart(figures: Figures): string {

@@ -3,43 +3,44 @@
  * sentence of the template depends on how they turned out.
  */
 
-import { JAVA_VERSIONS } from '../../../test/harness/tools.ts'
-import { NEIGHBOUR_QUOTA, NEIGHBOURS } from '../../load/flow/neighbours.ts'
-import { COMPARED_KINDS, PROTOCOLS } from '../../load/kinds/cells.ts'
+import { NEIGHBOUR_QUOTA } from '../../load/flow/neighbours.ts'
+import { COMPARED_KINDS } from '../../load/kinds/cells.ts'
+import { ROUND_TRIPS_MS } from '../../scenarios/operations/distance.scenario.ts'
 import { JAVA_LOADS } from '../../scenarios/peers/java-flow.ts'
-import { type Figures, type Row, table } from './figures.ts'
-import { APPLICATION_PER_SECOND, APPLICATIONS, amountsOf, Load, System, WARM } from './plan.ts'
+import { SYSTEMS as JOB_QUEUES } from '../../scenarios/peers/job-queues.scenario.ts'
+import { IN_FLIGHT } from '../../scenarios/peers/node-clients.scenario.ts'
+import { BATCHES, batchGroup, CLIENTS, WAKE_UP_GROUP } from '../../scenarios/peers/sqs.scenario.ts'
+import { backlogOf, JOB_SECONDS, KILLS, THREAD_SECONDS, WARM } from './effort.ts'
+import { JOB_LOADS, NODE_CLIENTS, OTHER_TENANTS, ofPhase } from './feature-sessions.ts'
+import { type Figures, OVERLOADED_P50_MS, type Row, table } from './figures.ts'
+import { Load, System } from './names.ts'
 import type { Conditions } from './results.ts'
+import { costsOf, LAST_SIZING_LOAD, threadCostTable } from './sizing-page.ts'
 import { fillTemplate } from './template.ts'
 
-export const SINGLES: readonly string[] = [System.SINGLE, System.SINGLE_APACHE]
 export const GROUPS: readonly string[] = [
   System.GROUP,
+  System.GROUP_SEPARATE,
   System.APACHE,
   System.NATS_SYNCED,
-  System.ASYNC,
   System.NATS,
 ]
-export const KIND_LABELS: Readonly<Record<(typeof COMPARED_KINDS)[number], string>> = {
+const KIND_LABELS: Readonly<Record<(typeof COMPARED_KINDS)[number], string>> = {
   ordinary: 'ordinary',
   delay: 'delay level',
   timer: 'timer',
   transaction: 'transaction',
 }
 
-const CLIENT_LABELS = {
-  remoting: `rocketmq-client ${JAVA_VERSIONS[0]}`,
-  grpc: 'rocketmq-client-java 5.0.8',
-}
-
-export const FLOW_ROWS: readonly Row[] = [
+const FLOW_ROWS: readonly Row[] = [
   { label: '4 × 64', name: Load.SENDS, metric: 'acknowledgedPerSecond' },
   { label: 'its p99, ms', name: Load.SENDS, metric: 'p99Ms' },
+  { label: '1 × 1, p50, ms', name: Load.SINGLE_SEND, metric: 'p50Ms' },
   { label: 'end-to-end p50, ms', name: Load.END_TO_END, metric: 'p50Ms' },
   { label: 'end-to-end p99, ms', name: Load.END_TO_END, metric: 'p99Ms' },
 ]
 
-export const BACKLOG_ROWS: readonly Row[] = [
+const BACKLOG_ROWS: readonly Row[] = [
   { label: 'backlog, msg/s', name: Load.BACKLOG, metric: 'backlogPerSecond' },
   { label: 'live p99 just before the read, ms', name: Load.BACKLOG, metric: 'aloneP99Ms' },
   { label: 'live p99 during it, ms', name: Load.BACKLOG, metric: 'besideP99Ms' },
@@ -48,57 +49,47 @@ export const BACKLOG_ROWS: readonly Row[] = [
 const SMOKE_WARNING = '**A smoke test wrote this page. Its results mean nothing.**\n\n'
 
 export function performancePage(figures: Figures, conditions: Conditions): string {
-  const { backlog, timers, kills } = amountsOf(conditions)
-  const row = (label: string, name: string, metric: string) => [
-    label,
-    figures.cell(System.EVENTS, name, metric),
-  ]
-  const timerRows = [
-    row('until all are visible, s', Load.DUE_TIMERS, 'visibleSeconds'),
-    row('live p99 before, ms', Load.DUE_TIMERS, 'aloneP99Ms'),
-    row('live p99 meanwhile, ms', Load.DUE_TIMERS, 'besideP99Ms'),
-  ]
+  const warmUps = Object.entries(WARM).map(([name, seconds]) => [`warm.${name}`, seconds])
   const gapRows = [
-    row('median, ms', Load.FAILOVER, 'p50Ms'),
-    row('longest, ms', Load.FAILOVER, 'maxMs'),
-    ...PROTOCOLS.map((protocol) => [
-      `longest delay of a message of ${CLIENT_LABELS[protocol]}, ms`,
-      figures.cell(System.PAUSES, Load.FAILOVER, `${protocol}DelayMs`),
-    ]),
+    ['median, ms', figures.cell(System.FAILOVER, Load.FAILOVER, 'p50Ms')],
+    ['longest, ms', figures.cell(System.FAILOVER, Load.FAILOVER, 'maxMs')],
   ]
   return fillTemplate('performance', {
     ...conditions,
+    ...Object.fromEntries(warmUps),
     warning: conditions.quick ? SMOKE_WARNING : '',
-    firstKindWarmSeconds: WARM.apacheFirstKind,
-    kindWarmSeconds: WARM.apacheKind,
-    groupWarmSeconds: WARM.apacheGroup,
-    backlogMessages: backlog.logMessages,
-    timers,
-    kills,
+    overloadedMs: OVERLOADED_P50_MS,
+    backlogMessages: backlogOf(conditions).logMessages,
     oneReplica: oneReplica(figures),
-    proxyWarmSeconds: WARM.apacheProxy,
     javaClients: javaClients(figures),
-    applications: applications(figures),
-    steadyPerSecond: APPLICATION_PER_SECOND,
-    clientWarmSeconds: WARM.applications,
-    threeReplicas: threeReplicas(figures),
+    threeReplicas: figures.comparison('', GROUPS, [...FLOW_ROWS, ...BACKLOG_ROWS]),
+    secured: figures.comparison('load', [System.GROUP, System.SECURED], FLOW_ROWS),
+    kills: KILLS,
+    failover: table(['pause', 'result'], gapRows),
+    threadSeconds: THREAD_SECONDS,
+    threadCosts: threadCostTable(costsOf(figures)),
+    residentMib: figures.text(System.THREADS, LAST_SIZING_LOAD, 'residentBytes'),
+    sqsClients: CLIENTS,
+    sqs: sqs(figures),
+    jobSeconds: JOB_SECONDS,
+    jobQueues: jobQueues(figures),
+    nodeClients: nodeClients(figures),
     quota: NEIGHBOUR_QUOTA,
     isolation: isolation(figures),
-    dueTimers: table(['measure', 'result'], timerRows),
-    failover: table(['pause', 'result'], gapRows),
+    distance: distance(figures),
   })
 }
 
 function oneReplica(figures: Figures): string {
   const rows = (unit: string, metric: string): Row[] =>
     COMPARED_KINDS.map((name) => ({ label: `${KIND_LABELS[name]}, ${unit}`, name, metric }))
-  const visible = {
-    label: 'transactions that became visible, %',
-    name: 'transaction',
-    metric: 'visibleShare',
-  }
-  const all = [...rows('msg/s', 'messagesPerSecond'), visible, ...rows('µs of CPU time', 'allUs')]
-  return figures.comparison('load', SINGLES, all)
+  const all = [
+    ...rows('msg/s', 'messagesPerSecond'),
+    ...rows('µs of CPU time', 'allUs'),
+    ...BACKLOG_ROWS,
+  ]
+  const systems = [System.SINGLE, System.SINGLE_SEPARATE, System.SINGLE_APACHE]
+  return figures.comparison('load', systems, all)
 }
 
 function javaClients(figures: Figures): string {
@@ -109,29 +100,52 @@ function javaClients(figures: Figures): string {
   return figures.comparison('load', [System.GRPC, System.GRPC_APACHE], rows)
 }
 
-function applications(figures: Figures): string {
-  const rows = PROTOCOLS.map((protocol) => [
-    CLIENT_LABELS[protocol],
-    figures.cell(APPLICATIONS[protocol], Load.FULL_SPEED, 'messagesPerSecond'),
-    ...['p50Ms', 'p99Ms'].map((one) => figures.cell(APPLICATIONS[protocol], Load.END_TO_END, one)),
-  ])
-  return table(['client', 'msg/s', 'p50, ms', 'p99, ms'], rows)
+function sqs(figures: Figures): string {
+  const rows = [
+    ...BATCHES.map(batchGroup).map((name) => {
+      return { label: `${name}, msg/s`, name, metric: 'messagesPerSecond' }
+    }),
+    { label: `${WAKE_UP_GROUP}, ms`, name: WAKE_UP_GROUP, metric: 'p50Ms' },
+  ]
+  return figures.comparison('load', [System.SQS, System.ELASTIC_MQ], rows)
 }
 
-function threeReplicas(figures: Figures): string {
-  const rows: Row[] = [
-    ...FLOW_ROWS,
-    { label: 'p50 with 16 consumer groups, ms', name: Load.FAN_OUT, metric: 'p50Ms' },
-    ...BACKLOG_ROWS,
+function jobQueues(figures: Figures): string {
+  const queues = JOB_QUEUES.map(({ label }) => label)
+  const row = (label: string, metric: string): string[] => {
+    const places = queues.map((name) => ({ system: System.JOB_QUEUES, name }))
+    return [label, ...figures.ranked(places, metric)]
+  }
+  const rows = [
+    ...JOB_LOADS.map(({ label }, at) => row(`${label}, jobs/s`, ofPhase(at, 'jobsPerSecond'))),
+    ...['p50', 'p99'].map((one) => row(`latency ${one}, ms`, ofPhase(0, `${one}Ms`))),
   ]
-  return figures.comparison('', GROUPS, rows)
+  return table(['load', ...queues], rows)
+}
+
+function nodeClients(figures: Figures): string {
+  const columns = IN_FLIGHT.flatMap((count, at) =>
+    ['send', 'consume'].map((step) => [`${step}, ${count}`, ofPhase(at, `${step}ProcessorUs`)]),
+  )
+  const names = NODE_CLIENTS.map(({ label }) => label)
+  return figures.byLoad('client', System.NODE_CLIENTS, names, Object.fromEntries(columns))
 }
 
 function isolation(figures: Figures): string {
-  const metrics = ['p50Ms', 'p99Ms', 'neighbourPerSecond']
-  const rows = NEIGHBOURS.map((name) => [
-    name,
-    ...metrics.map((metric) => figures.cell(System.TENANTS, name, metric)),
-  ])
-  return table(['beside', 'p50, ms', 'p99, ms', 'the other tenant, msg/s'], rows)
+  return figures.byLoad('beside', System.TENANTS, OTHER_TENANTS, {
+    'p50, ms': 'p50Ms',
+    'p99, ms': 'p99Ms',
+    'the other tenant, msg/s': 'neighbourPerSecond',
+  })
+}
+
+function distance(figures: Figures): string {
+  const names = ROUND_TRIPS_MS.map((roundTripMs) => `${roundTripMs} ms`)
+  return figures.byLoad('round trip', System.DISTANCE, names, {
+    'send, ms': 'sendMs',
+    'pop, ms': 'popMs',
+    'acknowledgement, ms': 'ackMs',
+    '4 × 64, msg/s': 'narrowPerSecond',
+    '4 × 1,024, msg/s': 'widePerSecond',
+  })
 }

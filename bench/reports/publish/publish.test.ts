@@ -13,17 +13,18 @@ import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { ratesOf } from '../tour-picture.ts'
 import { Figures } from './figures.ts'
+import { Load, System } from './names.ts'
 import { WRITTEN_PATHS, writePages } from './pages.ts'
 import { plan } from './plan.ts'
 import {
   type Conditions,
   type Measurement,
+  PUBLISHED_FILE,
   readResults,
   withoutFailedSystems,
   writeResults,
 } from './results.ts'
-import { withSeparateSection } from './separate-sections.ts'
-import { measureSlice, remainingSeconds, type Session } from './sessions.ts'
+import { completeOf, measureSlice, remainingSeconds, type Session } from './sessions.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'ringledger-publish-'))
 after(() => rmSync(directory, { recursive: true }))
@@ -36,15 +37,20 @@ const CONDITIONS: Conditions = {
   memoryGib: 8,
   kernel: '6.1',
   node: 'v26',
+  redis: '7',
+  postgreSql: '15',
+  bullmq: '6',
+  pgBoss: '12',
   directory: '/tmp',
   rounds: 3,
-  seconds: 10,
+  seconds: 5,
   quick: false,
 }
 
 /** Every step takes 10 s, and one byte of the disk until its system stops. */
 function fakeRun(failing = '', disturbed = '', diskBytes = Infinity) {
   const [events, measurements]: [string[], Measurement[]] = [[], []]
+  const problems: string[] = []
   const step = async (event: string) => {
     events.push(event)
     if (event === failing) throw new Error('overloaded')
@@ -73,11 +79,19 @@ function fakeRun(failing = '', disturbed = '', diskBytes = Infinity) {
       )
     const freeBytes = () => diskBytes - (events.length - 1 - events.lastIndexOf('stop'))
     const hooks = { guard, elapsedSeconds, beforeStart: async () => {}, onMeasured: () => {} }
+    const watch = (work) => work()
+    const onProblem = (what, error) => problems.push(`${what}: ${error.message}`)
     const limits = { rounds: 2, limitSeconds, freeBytes }
-    await measureSlice(systems.map(session), { ...limits, measurements, ...hooks })
+    await measureSlice(systems.map(session), {
+      ...limits,
+      measurements,
+      ...hooks,
+      watch,
+      onProblem,
+    })
     return events.join()
   }
-  return { slice, measurements, events }
+  return { slice, session, measurements, problems }
 }
 
 test('slices keep their limit, repeat the warm-ups, and make each measurement once', async () => {
@@ -95,25 +109,52 @@ test('a system that has used half of the free disk space starts again, with its 
   assert.equal(await slice(Infinity, 'ours'), starts.join())
 })
 
-test("a peer's failure is a result, and RingLedger's stops the run", async () => {
-  const { slice, measurements, events } = fakeRun('b')
+test("a peer's failure is a result", async () => {
+  const { slice, measurements } = fakeRun('b')
   await slice(100, 'peer')
   const figures = new Figures({ conditions: CONDITIONS, measurements })
   assert.deepEqual(
     ['a', 'b'].map((name) => figures.cell('peer', name, 'p50Ms')),
     ['1.00 (1.00–1.00)', 'failed: overloaded'],
   )
-  await assert.rejects(slice(100, 'ours'), /overloaded/)
-  assert.equal(events.at(-1), 'stop')
-  assert.equal(measurements.length, 6)
+})
+
+test("RingLedger's failure stays missing, and the later cases get a new start", async () => {
+  const { slice, problems } = fakeRun('a')
+  const starts = 'start ours,warm a,a,stop,start ours,warm a,warm b,b,b,stop'
+  assert.equal(await slice(Infinity, 'ours'), starts)
+  assert.deepEqual(problems, ['ours, a: overloaded'])
+  assert.equal(await slice(Infinity, 'ours'), 'start ours,warm a,a,stop')
+})
+
+test('a system that does not start or warm up costs no other system its results', async () => {
+  for (const failing of ['start ours', 'warm a']) {
+    const { slice, measurements, problems } = fakeRun(failing)
+    await slice(Infinity, 'ours', 'peer')
+    assert.deepEqual(problems, ['ours: overloaded'])
+    assert.deepEqual(
+      measurements.map(({ system }) => system),
+      Array(4).fill('peer'),
+    )
+  }
 })
 
 test('neither a result nor a failure on a busy machine is recorded', async () => {
   for (const failing of ['', 'b']) {
-    const { slice, measurements, events } = fakeRun(failing, 'b')
-    await assert.rejects(slice(100, 'peer'), /busy/)
-    assert.deepEqual([measurements.map(({ name }) => name), events.at(-1)], [['a', 'a'], 'stop'])
+    const { slice, measurements, problems } = fakeRun(failing, 'b')
+    assert.equal(await slice(100, 'peer'), 'start peer,warm a,a,a,warm b,b,stop')
+    assert.deepEqual(
+      [measurements.map(({ name }) => name), problems],
+      [['a', 'a'], ['peer, b: busy']],
+    )
   }
+})
+
+test('a case that lacks a round is not published', async () => {
+  const { slice, session, measurements } = fakeRun()
+  assert.equal(await slice(65, 'ours'), 'start ours,warm a,a,a,warm b,b,stop')
+  const complete = completeOf([session('ours')], { rounds: 2, measurements })
+  assert.deepEqual(complete, measurements.slice(0, 2))
 })
 
 test('a failed cell has its cause, which neither breaks the table nor passes for a result', () => {
@@ -140,88 +181,111 @@ test('a retry also repeats what a peer completed after its failure', async () =>
   assert.deepEqual(withoutFailedSystems([...measurements, other]), [other])
 })
 
-test('measurements of another commit, host or effort are not mixed in', () => {
+test('measurements of other code, another host or effort are not mixed in', () => {
   const path = join(directory, 'published.json')
   const results = { conditions: CONDITIONS, measurements: [{ system: 's', name: 'n', round: 1 }] }
   writeResults(path, results)
-  assert.deepEqual(readResults(path, CONDITIONS), results)
+  const read = (other = {}) => readResults(path, { ...CONDITIONS, ...other }, () => false)
+  assert.deepEqual(read(), results)
+  assert.deepEqual(
+    readResults(path, { ...CONDITIONS, commit: '12345678' }, () => true),
+    results,
+  )
   for (const other of [
     { commit: '12345678' },
     { hostName: 'two' },
     { cores: 4 },
     { quick: true },
   ]) {
-    assert.throws(() => readResults(path, { ...CONDITIONS, ...other }), /was measured with/)
+    assert.throws(() => read(other), /was measured with/)
   }
   writeFileSync(path, '{}')
-  assert.throws(() => readResults(path, CONDITIONS), /it has no measurements/)
+  assert.throws(read, /it has no measurements/)
 })
 
-test('the estimate for all measurements is under 52 minutes', () => {
+test('the estimate for all measurements is under 48 minutes', () => {
   const each = plan(CONDITIONS).map((one) => remainingSeconds(one, { rounds: 3, measurements: [] }))
-  assert.ok(each.reduce((sum, seconds) => sum + seconds) < 52 * 60)
+  assert.ok(each.reduce((sum, seconds) => sum + seconds) < 48 * 60)
 })
 
-test('pages and charts show the medians, and both READMEs the same numbers', () => {
-  for (const path of WRITTEN_PATHS) {
-    cpSync(new URL(`../../../${path}`, import.meta.url), join(directory, path), { recursive: true })
+const read = (path: string): string => readFileSync(join(directory, path), 'utf8')
+const METRICS = [
+  ...['messages', 'acknowledged', 'backlog', 'neighbour', 'narrow', 'wide', 'jobs'].map(
+    (one) => `${one}PerSecond`,
+  ),
+  ...['p50', 'p99', 'max', 'aloneP99', 'besideP99', 'send', 'pop', 'ack'].map((one) => `${one}Ms`),
+  ...['all', 'core', 'broker', 'network', 'followers', 'sendProcessor', 'consumeProcessor'].map(
+    (one) => `${one}Us`,
+  ),
+  ...['logBytesEach', 'residentBytes'],
+].flatMap((metric) => ['', '0.', '1.', '2.'].map((phase) => phase + metric))
+
+/** The median of the nth system is 2n, or 2,000n for a throughput. Returns the pages. */
+function publishAll(change = (_system: string, _name: string, _round: number): object => ({})) {
+  for (const path of WRITTEN_PATHS.slice(0, -1)) {
+    cpSync(new URL(`../../../${path}`, import.meta.url), join(directory, path))
   }
-  rmSync(join(directory, 'docs/images'), { recursive: true })
-  mkdirSync(join(directory, 'docs/images'))
-  for (const name of ['architecture', 'old'])
-    writeFileSync(join(directory, `docs/images/${name}.svg`), '')
-  const outdated = [
-    ['Distance between replicas', 'Replaced.\n'],
-    ['Node.js clients', 'Replaced.\n'],
-    ['Distance between replicas', 'Kept.\n'],
-    ['Node.js clients', 'Too.\n'],
-    ['Backlog of one replica', '| backlog, msg/s | **257,400** (1–2) | failed: 3 errors |\n'],
-  ].reduce((page, section) => withSeparateSection(page, ...section), '![Old](images/old.svg)\n')
-  writeFileSync(join(directory, 'docs/performance.md'), outdated)
+  mkdirSync(join(directory, 'docs/images'), { recursive: true })
+  writeFileSync(join(directory, 'docs/images/old.svg'), '')
+  writeFileSync(join(directory, 'docs/performance.md'), '![Old](images/old.svg)\n')
   const measurements = plan(CONDITIONS).flatMap(({ system, cases }, at) =>
-    cases.flatMap(({ name }, place) =>
+    cases.flatMap(({ name }) =>
       [3, 1, 2].map((factor, round) => {
-        const value = factor * (10_000 * (at + 1) + 1001 * place)
-        const figures = new Proxy({}, { get: (_, metric) => (metric === 'failed' ? 0 : value) })
-        return { system, name, round, figures }
+        const valueFor = (metric: string) =>
+          factor * (at + 1) * (/PerSecond/.test(metric) ? 1000 : 1)
+        const figures = Object.fromEntries(METRICS.map((metric) => [metric, valueFor(metric)]))
+        return { system, name, round, figures: { ...figures, ...change(system, name, round) } }
       }),
     ),
   )
-  const read = (path: string): string => readFileSync(join(directory, path), 'utf8')
-  writePages(directory, { conditions: CONDITIONS, measurements })
-  const pages = WRITTEN_PATHS.slice(0, 3).map(read)
+  writeResults(join(directory, PUBLISHED_FILE), { conditions: CONDITIONS, measurements })
+  writePages(directory)
+  return WRITTEN_PATHS.slice(0, -1).map(read)
+}
+
+test('pages and charts show the medians, and both READMEs the same numbers', () => {
+  const pages = publishAll()
   const [page = '', english = '', chinese = ''] = pages
-  assert.ok(
-    page.includes('| ordinary, msg/s | 20,000 (10,000–30,000) | **40,000** (20,000–60,000) |'),
-  )
-  assert.doesNotMatch(pages.join(), /NaN|undefined|Replaced/)
-  assert.ok(
-    page.endsWith('|\n\n## Node.js clients\n\nToo.\n\n## Distance between replicas\n\nKept.\n'),
-  )
+  const ordinary = '2,000 (1,000–3,000) | 4,000 (2,000–6,000) | **6,000** (3,000–9,000)'
+  assert.ok(page.includes(`| ordinary, msg/s | ${ordinary} |`))
+  assert.doesNotMatch(pages.join(), /NaN|undefined|\| – \|/)
   const rates = ratesOf(page).map(({ perSecond }) => perSecond)
-  assert.deepEqual(rates, [66_000, 82_000, 102_000, 122_000, 146_000])
+  assert.deepEqual(rates, [10_000, 8_000, 18_000, 14_000, 16_000])
   const numbers = (text: string) => new Set(text.match(/\d+(?:[.,]\d+)*/g))
   assert.deepEqual(numbers(chinese), numbers(english))
   const chart = read('docs/images/throughput.svg')
   for (const rate of rates) assert.ok(chart.includes(rate.toLocaleString('en-US')))
   for (const row of [
-    'sends/s | 20,000 | 40,000 | |',
-    'backlog reads/s | 257,000 | – | |',
-    'sends/s | 66,000 | 82,000 | 102,000 |',
-    'latency, ms | 60,000 | 80,000 | 100,000 |',
+    'sends/s | 2,000 | 6,000 | |',
+    'backlog reads/s | 2,000 | 6,000 | |',
+    'deliveries/s | 20,000 | 22,000 | |',
+    'sends/s | 10,000 | 18,000 | 14,000 |',
+    'latency, ms | 10 | 18 | 14 |',
+    'takes 24 ms',
   ]) {
     assert.ok(english.includes(row), row)
   }
-  const [, failoverMs] = /\| median, ms \| (\S+)/.exec(page)
-  assert.ok(
-    english.includes(`takes ${(+Number(failoverMs).toPrecision(3)).toLocaleString('en-US')} ms`),
-  )
-  const [, better] = page.matchAll(/their throughput, msg\/s \| (\S+) \S+ \| \*\*([\d,]+)/g)
-  const [, own, apache] = better
-  assert.ok(english.includes(`deliveries/s | ${own} | ${apache} |`))
-  const shown = new Set(pages.join().match(/(?<=images\/)[\w-]+\.svg/g))
-  const kept = new Set(readdirSync(join(directory, 'docs/images')))
-  assert.deepEqual(kept, shown.add('architecture.svg'))
-  writePages(directory, { conditions: CONDITIONS, measurements })
-  assert.deepEqual(WRITTEN_PATHS.slice(0, 3).map(read), pages)
+  const charts = readdirSync(join(directory, 'docs/images'))
+  assert.deepEqual(charts, ['end-to-end-latency.svg', 'throughput.svg'])
+  writePages(directory)
+  assert.deepEqual(WRITTEN_PATHS.slice(0, -1).map(read), pages)
+})
+
+test('an overloaded result is on the page, but neither in a README nor in its chart', () => {
+  const [page = '', ...readmes] = publishAll((system, name, round) => {
+    if (round !== 0) return {}
+    if (system === System.APACHE && name === Load.SENDS) return { failed: 1 }
+    if (system === System.NATS_SYNCED && name === Load.END_TO_END) return { p50Ms: 101 }
+    return system === System.GRPC_APACHE && name === 'at full speed' ? { failed: 1 } : {}
+  })
+  assert.ok(page.includes('| **18,000** (9,000–27,000) \\* |'))
+  for (const row of ['| 10,000 | – | 14,000 |', '| 10 | 18 | – |', '| 20,000 | 22,000 | |']) {
+    for (const readme of readmes.slice(0, 2)) assert.ok(readme.includes(row), row)
+  }
+  assert.doesNotMatch(read('docs/images/throughput.svg'), /18,000/)
+})
+
+test('no page is written without the costs of the sizing guide', () => {
+  const change = (system: string) => (system === System.THREADS ? { allUs: Number.NaN } : {})
+  assert.throws(() => publishAll(change), /needs the results of/)
 })

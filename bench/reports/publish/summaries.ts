@@ -1,11 +1,12 @@
 /**
  * The READMEs' section on performance, and its chart. Invariant: their numbers are those of the
- * performance page.
+ * performance page, without the overloaded ones.
  */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { mediansOf, PERFORMANCE_PAGE } from '../page-tables.ts'
 import { comparisonChart } from '../tour-picture.ts'
-import { PERFORMANCE_PAGE } from './separate-sections.ts'
+import { System } from './names.ts'
 import { fillTemplate } from './template.ts'
 
 const READMES = {
@@ -13,15 +14,16 @@ const READMES = {
   'README.zh-CN.md': { heading: '性能', template: 'readme-zh-cn' },
 } as const
 
-const COMPARISON = 'Comparison with Apache RocketMQ and NATS'
+const SINGLES = [System.SINGLE, System.SINGLE_APACHE]
+const GROUPS = [System.GROUP, System.APACHE, System.NATS_SYNCED]
 /** The templates name a cell by its key here and its column, as in `{{sends.1}}`. */
-const ROWS: Readonly<Record<string, readonly [section: string, label: string]>> = {
-  single: ['One replica and one Apache broker', 'ordinary, msg/s'],
-  backlog: ['Backlog of one replica', 'backlog, msg/s'],
-  grpc: ['Java gRPC clients', 'their throughput, msg/s'],
-  sends: [COMPARISON, '4 × 64'],
-  latency: [COMPARISON, 'end-to-end p50, ms'],
-  failover: ['Recovery', 'median, ms'],
+const ROWS: Readonly<Record<string, readonly [label: string, columns: readonly string[]]>> = {
+  single: ['ordinary, msg/s', SINGLES],
+  backlog: ['backlog, msg/s', SINGLES],
+  grpc: ['their throughput, msg/s', [System.GRPC, System.GRPC_APACHE]],
+  sends: ['4 × 64', GROUPS],
+  latency: ['end-to-end p50, ms', GROUPS],
+  failover: ['median, ms', ['result']],
 }
 
 export function writeSummaries(root: string): void {
@@ -46,28 +48,13 @@ function withSection(text: string, heading: string, body: string): string {
 }
 
 function numbersOf(page: string): Record<string, string> {
-  const cells = Object.entries(ROWS).flatMap(([key, row]) =>
-    mediansOf(page, ...row).map((median, at) => [`${key}.${at}`, rounded(median)]),
-  )
+  const cells = Object.entries(ROWS).flatMap(([key, [label, columns]]) => {
+    const row = mediansOf(page, label).find((one) => columns.every((column) => one.has(column)))
+    if (row === undefined) throw new Error(`${PERFORMANCE_PAGE} has no row ${label} of ${columns}`)
+    return columns.map((column, at) => [`${key}.${at}`, rounded(row.get(column) as number)])
+  })
   const [, cores] = /on one host: (\d+) cores/.exec(page) ?? []
   return { ...Object.fromEntries(cells), cores }
-}
-
-/**
- * By column; NaN for a failed measurement. Of several loads the highest throughput counts, because
- * Apache is still warming up during the first.
- */
-function mediansOf(page: string, section: string, label: string): number[] {
-  const lines = page.split(`\n## ${section}\n`)[1]?.split('\n## ')[0]?.split('\n')
-  const rows = lines?.filter((line) => line.startsWith(`| ${label} |`)) ?? []
-  if (rows.length === 0) throw new Error(`docs/performance.md has no row ${label} in ${section}`)
-  return rows
-    .map((row) => row.split('|').slice(2, -1).map(medianOf))
-    .reduce((best, row) => best.map((median, at) => Math.max(median, row[at] as number)))
-}
-
-function medianOf(cell: string): number {
-  return Number(/^ \**(\d[\d,.]*)/.exec(cell)?.[1]?.replaceAll(',', ''))
 }
 
 /** With two digits, or in whole thousands. */

@@ -35,7 +35,11 @@ export function target(
 }
 
 /** Measures a closed loop, in which each response starts the next message. */
-export function measureClosed(to: Target, window: number, context: Context): Promise<SendResult> {
+export function measureClosed(
+  to: Target,
+  window: number,
+  context: Pick<Context, 'quick' | 'seconds'>,
+): Promise<SendResult> {
   return sendLoad({ ...to, window, ...times(context) })
 }
 
@@ -80,7 +84,10 @@ function failedOf({ failures }: SendResult): number {
   return [...failures.values()].reduce((sum, count) => sum + count, 0)
 }
 
-function times({ quick, seconds }: Context): { warmupSeconds: number; seconds: number } {
+function times({ quick, seconds }: Pick<Context, 'quick' | 'seconds'>): {
+  warmupSeconds: number
+  seconds: number
+} {
   return { warmupSeconds: quick ? 0.2 : WARMUP_SECONDS, seconds }
 }
 

@@ -4,8 +4,8 @@
  *
  * Apache is warmed up for half of `--warm` with each kind. `visible %` is below 100 if a broker
  * drops one-way commits. `--with kinds=backlog` compares the first read of a dense backlog, beside
- * a live topic, and can be published. Each round writes `--log-mib` to each broker, and reads for
- * at most `--seconds`. A read of a second or two mostly measures compilation.
+ * a live topic. Each round writes `--log-mib` to each broker, and reads for at most `--seconds`.
+ * A read of a second or two mostly measures compilation.
  */
 
 import { someOf } from '../../arguments.ts'
@@ -13,10 +13,6 @@ import { catchUpLoad, measureCatchUp } from '../../load/flow/catch-up.ts'
 import { type KindBroker, startBroker } from '../../load/kinds/broker.ts'
 import { COMPARED_KINDS, measureCell } from '../../load/kinds/cells.ts'
 import { median, medians } from '../../reports/median.ts'
-import { Figures } from '../../reports/publish/figures.ts'
-import { BACKLOG_ROWS, SINGLES } from '../../reports/publish/performance-page.ts'
-import { Load } from '../../reports/publish/plan.ts'
-import { sectionWriter } from '../../reports/publish/section-writer.ts'
 import { startSingleApache } from '../peers/apache.ts'
 import type { Context, MetricsSnapshot, Scenario } from '../scenario.ts'
 
@@ -33,54 +29,26 @@ type Rounds = Record<'ours' | 'theirs', MetricsSnapshot[]>
 export const scenario: Scenario = {
   title: 'one replica against one Apache RocketMQ 5.5.0 broker: messages until they are visible',
   plots: [],
-  parameters: { kinds: COMPARED_KINDS.join(), publish: 'false' },
+  parameters: { kinds: COMPARED_KINDS.join() },
   run: async (context) => {
     const kinds = someOf('with kinds', context.parameters.kinds, KINDS)
-    const words = `kinds apache --with kinds=backlog --log-mib ${context.logMib}`
-    const write = sectionWriter('Backlog of one replica', words, context)
-    if (write && kinds.join() !== 'backlog') throw new Error('only kinds=backlog can be published')
     const ours = await startBroker({ settings: context.settings })
     let theirs: KindBroker | undefined
     try {
       context.show('starting Apache RocketMQ')
       theirs = await startSingleApache()
-      for (const kind of kinds) {
-        const rounds = await compare({ ours, theirs }, kind, context)
-        const { logMessages: messages } = catchUpLoad('dense', context)
-        write?.('backlog', { messages, seconds: context.seconds, table: backlogTable(rounds) })
-      }
+      for (const kind of kinds) await compare({ ours, theirs }, kind, context)
     } finally {
       await Promise.all([ours.stop(), theirs?.stop()])
     }
   },
 }
 
-function backlogTable({ ours, theirs }: Rounds): string {
-  const measurements = [ours, theirs].flatMap((rounds, at) =>
-    rounds.map((figures, round) => ({
-      system: SINGLES[at] ?? '',
-      name: Load.BACKLOG,
-      round,
-      figures,
-    })),
-  )
-  const duration = {
-    label: 'duration of the read, s',
-    name: Load.BACKLOG,
-    metric: 'backlogSeconds',
-  }
-  return new Figures({ measurements }).comparison(
-    'load',
-    SINGLES,
-    BACKLOG_ROWS.toSpliced(1, 0, duration),
-  )
-}
-
 async function compare(
   brokers: Readonly<Record<'ours' | 'theirs', KindBroker>>,
   kind: Kind,
   context: Context,
-): Promise<Rounds> {
+): Promise<void> {
   const sides = ['theirs', 'ours'] as const
   const rounds: Rounds = { ours: [], theirs: [] }
   context.show(`${kind}: warming up`)
@@ -103,7 +71,6 @@ async function compare(
   if (ours.some(({ visibleShare = 1 }) => visibleShare !== 1)) {
     context.missed([`${kind}: visible and acknowledged messages differ`])
   }
-  return rounds
 }
 
 async function measure(broker: KindBroker, kind: Kind, context: Context): Promise<MetricsSnapshot> {

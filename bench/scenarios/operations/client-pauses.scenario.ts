@@ -324,35 +324,6 @@ async function repair(cluster: Cluster): Promise<void> {
   }
 }
 
-/**
- * The longest delay of a message of each client, when the leader of a new broker group is killed.
- * @throws Error when a client does not start, or an acknowledged message does not arrive
- */
-export async function delaysAtKillMs(clients: readonly string[]): Promise<number[]> {
-  const cluster = await Cluster.start({ nodes: 3, groupAddress: 'shared' })
-  const results = new Map<string, MetricsSnapshot>()
-  try {
-    await cluster.createTopic(WARM_TOPIC)
-    const { parameters = {} } = scenario
-    const place = {
-      cluster,
-      other: undefined,
-      nameServer: cluster.nameServer,
-      groups: [cluster.name],
-    }
-    const round = { ...place, events: ['kill'], clients, parameters, watchMs: 3_000, pauseMs: 20 }
-    await play(round, { add: (name, figures) => void results.set(name, figures) })
-  } finally {
-    await cluster.stop()
-  }
-  return clients.map((client) => {
-    const { deliveryMs, undelivered } = results.get(`kill: ${client} at ${cluster.name}`) ?? {}
-    if (deliveryMs === undefined) throw new Error(`the client ${client} did not start`)
-    if (undelivered !== 0) throw new Error(`${undelivered} messages of ${client} did not arrive`)
-    return deliveryMs
-  })
-}
-
 /** Kills the leader of a broker group without a group address, under clients of a local relay. */
 export async function killBehindLocalRelay(
   clients: readonly string[],

@@ -66,8 +66,8 @@ const END_TO_END: Load = {
 
 const OF_ANY_ACCESS: readonly (readonly [string, Load])[] = [
   ...CELLS.map((cell) => [`${cell.protocol}-${cell.kind}`, cellLoad(cell)] as const),
-  ...applicationLoads('java', 'grpc', javaApplications(false), 2),
-  ...applicationLoads('java-remoting', 'remoting', javaApplications(false), 2),
+  ...applicationLoads('java', 'grpc', javaApplications, 2),
+  ...applicationLoads('java-remoting', 'remoting', javaApplications, 2),
   ...applicationLoads('generator-grpc', 'grpc', startGenerator, 1),
   ...applicationLoads('generator-remoting', 'remoting', startGenerator, 1),
   ['end-to-end', END_TO_END],
@@ -110,7 +110,7 @@ function applicationLoads(
  */
 export async function measureLoads(
   runs: readonly (readonly [name: string, broker: KindBroker])[],
-  context: Context,
+  context: Pick<Context, 'quick' | 'seconds' | 'parameters'>,
 ): Promise<MetricsSnapshot[]> {
   const [names, brokers] = [runs.map(([name]) => name), runs.map(([, broker]) => broker)]
   const { takesTurns, warmFactor = 1 } = LOADS.get(names[0] as string) as Load

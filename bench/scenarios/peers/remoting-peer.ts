@@ -21,7 +21,7 @@ const WARM_BODY_BYTES = 1024
 
 /**
  * `pid` is the leader's process. `topic` has {@link QUEUES} queues. `pull` and `catchUp` use
- * neither signatures nor TLS.
+ * neither signatures nor TLS, so a broker with users has no `pull`.
  */
 export function remotingPeer(
   leader: Broker,
@@ -40,7 +40,7 @@ export function remotingPeer(
       const load = { address, access, templates, connections, window, seconds }
       return closedResults(await sendLoad({ ...load, warmupSeconds: SETTLE_SECONDS }))
     },
-    pull: () => pullAll({ ...READ_BACK, address, topic }),
+    ...(!access?.credentials && { pull: () => pullAll({ ...READ_BACK, address, topic }) }),
     flow: (load, kind) => measureFlow(leader, { ...load, kind }),
     catchUp: (load) => measureCatchUp(leader, pid, load),
     stop,

@@ -37,9 +37,3 @@ export const SECURED_RINGLEDGER: FlowPeer = {
     return remotingPeer(broker, broker.pid, TOPIC, broker.stop)
   },
 }
-
-/** Acknowledges from the memory of a majority, as NATS does without syncs. */
-export const RINGLEDGER_ASYNC: FlowPeer = {
-  ...ringLedger({ settings: { flushDiskType: 'ASYNC_FLUSH' }, readDelayUs: 0 }),
-  name: 'RingLedger, ASYNC_FLUSH',
-}

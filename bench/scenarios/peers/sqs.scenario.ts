@@ -17,23 +17,19 @@ import { missingTools } from '../../../test/support/external-tools.ts'
 import { freePorts } from '../../../test/support/ports.ts'
 import { processorUs } from '../../load/processor-time.ts'
 import { withBrokers } from '../../load/resilience/group.ts'
-import { metricText } from '../../reports/figures-table.ts'
 import { median, medians } from '../../reports/median.ts'
-import { table } from '../../reports/publish/figures.ts'
-import { sectionWriter } from '../../reports/publish/section-writer.ts'
-import type { Context, MetricsSnapshot, Point, Scenario } from '../scenario.ts'
+import type { Context, MetricsSnapshot, Scenario } from '../scenario.ts'
 import { elasticMqClassPath } from './programs.ts'
 
-const CLIENTS = 32
+export const CLIENTS = 32
 const BODY = 'x'.repeat(1_024)
-const BATCHES = [1, 10] as const
+export const BATCHES = [1, 10] as const
 const WAKE_UPS = 31
 /** Long enough for a receive to be waiting. */
 const SETTLE_MS = 60
-const SERVERS = ['RingLedger', 'ElasticMQ'] as const
-const WAKE_UP_GROUP = 'from a send to a waiting receive'
+export const WAKE_UP_GROUP = 'from a send to a waiting receive'
 
-interface Server {
+export interface Server {
   readonly endpoint: string
   readonly process: OwnProcess
 }
@@ -50,30 +46,22 @@ let queues = 0
 export const scenario: Scenario = {
   title: 'the SQS gateway before three replicas, beside ElasticMQ in memory, in turn (--rounds)',
   plots: [],
-  parameters: { publish: 'false' },
   async run(context) {
-    const write = sectionWriter('SQS gateway', 'peers sqs', context)
-    const hasPeer = write !== undefined || (!context.quick && missingTools('java', 'mvn') === false)
-    const points: Point[] = []
-    const point = (one: Point): void => {
-      points.push(one)
-      context.point(one)
-    }
+    const hasPeer = !context.quick && missingTools('java', 'mvn') === false
     await withBrokers({ nodes: 3, settings: context.settings, queues: 1 }, (cluster) =>
-      measureAll(cluster, hasPeer, { ...context, point }),
+      measureAll(cluster, hasPeer, context),
     )
-    write?.('sqs', { clients: CLIENTS, table: tableOf(points) })
   },
 }
 
 async function measureAll(cluster: Cluster, hasPeer: boolean, context: Context): Promise<void> {
   const servers = Object.entries<Server>({
-    [SERVERS[0]]: await startGateway(cluster),
-    ...(hasPeer && { [SERVERS[1]]: await startElasticMq(cluster) }),
+    RingLedger: await startGateway(cluster),
+    ...(hasPeer && { ElasticMQ: await startElasticMq(cluster.directory) }),
   })
   for (const batch of BATCHES) await compare(servers, batch, context)
   const wakeUp = async (label: string, server: Server, at: number): Promise<void> => {
-    const p50Ms = await wakeUpMs(server, context.quick ? 1 : WAKE_UPS)
+    const p50Ms = await wakeUpMs(server, context.quick)
     context.point({ group: WAKE_UP_GROUP, at, label, figures: { p50Ms } })
   }
   for (const [at, [name, server]] of servers.entries()) await wakeUp(name, server, at)
@@ -82,20 +70,8 @@ async function measureAll(cluster: Cluster, hasPeer: boolean, context: Context):
   agent.destroy()
 }
 
-function batchGroup(batch: number): string {
+export function batchGroup(batch: number): string {
   return `sent, received and deleted in batches of ${batch}`
-}
-
-function tableOf(points: readonly Point[]): string {
-  const row = (group: string, unit: string, metric: string): string[] => [
-    `${group}, ${unit}`,
-    ...SERVERS.map((server) => {
-      const point = points.find((one) => one.group === group && one.label === server)
-      return metricText(metric, Number(point?.figures[metric]?.toPrecision(3)))
-    }),
-  ]
-  const rows = BATCHES.map((batch) => row(batchGroup(batch), 'msg/s', 'messagesPerSecond'))
-  return table(['load', ...SERVERS], [...rows, row(WAKE_UP_GROUP, 'ms', 'p50Ms')])
 }
 
 async function compare(
@@ -111,7 +87,7 @@ async function compare(
       context.show(`${name}, batches of ${batch}, round ${round} of ${context.rounds}`)
       const isWarmUp = round === 0
       const seconds = isWarmUp ? Math.max(context.seconds, warmSeconds) : context.seconds
-      const figures = await measure(server, batch, seconds)
+      const figures = await measureBatches(server, batch, seconds)
       if (!isWarmUp) rounds[at]?.push(figures)
     }
   }
@@ -122,7 +98,11 @@ async function compare(
 }
 
 /** The CPU time is that of the gateway without the brokers, or of all of ElasticMQ. */
-async function measure(server: Server, batch: number, seconds: number): Promise<MetricsSnapshot> {
+export async function measureBatches(
+  server: Server,
+  batch: number,
+  seconds: number,
+): Promise<MetricsSnapshot> {
   const { QueueUrl } = await call(server, 'CreateQueue', { QueueName: `load-${queues++}` })
   const sends = Array.from({ length: batch }, (_, at) => ({ Id: `${at}`, MessageBody: BODY }))
   const receive = { QueueUrl, MaxNumberOfMessages: batch, WaitTimeSeconds: 1 }
@@ -144,7 +124,8 @@ async function measure(server: Server, batch: number, seconds: number): Promise<
   }
 }
 
-async function wakeUpMs(server: Server, count: number): Promise<number> {
+export async function wakeUpMs(server: Server, quick: boolean): Promise<number> {
+  const count = quick ? 1 : WAKE_UPS
   const { QueueUrl } = await call(server, 'CreateQueue', { QueueName: `wake-${queues++}` })
   const timesMs: number[] = []
   while (timesMs.length < count) {
@@ -180,7 +161,8 @@ function call({ endpoint }: Server, action: string, input: object): Promise<Repl
   })
 }
 
-async function startElasticMq({ directory }: Cluster): Promise<Server> {
+/** It ends with the processes of `directory`. */
+export async function startElasticMq(directory: string): Promise<Server> {
   const [port] = await freePorts(1)
   const path = join(directory, 'elasticmq.conf')
   const lines = [
@@ -195,7 +177,7 @@ async function startElasticMq({ directory }: Cluster): Promise<Server> {
     process: new OwnProcess({
       command: 'java',
       args: [`-Dconfig.file=${path}`, '-cp', elasticMqClassPath(), 'org.elasticmq.server.Main'],
-      logPath: join(directory, 'logs', 'elasticmq.log'),
+      logPath: join(directory, 'elasticmq.log'),
     }),
   }
   await eventually(() => call(server, 'ListQueues', {}), { what: 'ElasticMQ serves' })
