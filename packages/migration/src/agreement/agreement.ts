@@ -32,6 +32,12 @@ const LOG_WAIT_AFTER_MS = 2_000
 /** An error message names the message that differs if the other copy can be read in this time. */
 const DIFFERENCE_LIMIT_MS = 60_000
 
+interface PeerState {
+  readonly state: CopyState
+  /** The offsets at which digests were requested. */
+  readonly ends: ReadonlySet<number>
+}
+
 export class LegacyLogAgreement {
   readonly #settings: MigrationSettings
   readonly #broker: MigrationBroker
@@ -72,9 +78,21 @@ export class LegacyLogAgreement {
     await this.#hub.listen()
     try {
       while (!(await this.#step()));
+      await this.#finishResponses()
     } finally {
       await this.#hub.close()
     }
+  }
+
+  /**
+   * A peer that misses a response can only ask again once this replica's threads have started.
+   * Nothing waits for the peer itself, so a stalled one cannot delay this start.
+   */
+  async #finishResponses(): Promise<void> {
+    await this.#exchange.whenResponded()
+    const { turn } = this.#hub
+    turn.schedule()
+    await new Promise<void>((resolve) => turn.afterNext(resolve))
   }
 
   /** True when this node may start. */
@@ -135,13 +153,20 @@ export class LegacyLogAgreement {
     )
   }
 
-  /** If the connection is lost before the response, the request is retried after reconnecting. */
+  /**
+   * Sends both requests at once, so that they reach the peer before this replica's report, after
+   * which the peer may close its port. If the connection is lost before the responses, the requests
+   * are retried after reconnecting.
+   */
   async #queryPeer(id: string): Promise<void> {
     if (this.#settings.ledger.members.some((one) => one.id === id && one.witness)) return
     try {
-      const tables = await this.#exchange.ask(id, CopyRequestKind.TABLES)
+      const [tables, state] = await Promise.all([
+        this.#exchange.ask(id, CopyRequestKind.TABLES),
+        this.#askState(id),
+      ])
       this.#tables.set(id, parseTables(tables, id))
-      await this.#queryState(id)
+      await this.#recordState(id, state)
     } catch (error) {
       const { message, code } = error as LedgerError
       if (code !== 'CLOSED')
@@ -155,17 +180,22 @@ export class LegacyLogAgreement {
   }
 
   /** Requests digests at the end offsets of all known copies, so that any two can be compared. */
-  async #queryState(id: string): Promise<void> {
+  async #askState(id: string): Promise<PeerState> {
     const own = await this.#copy.state([])
     const ends = new Set([own.report.endOffset, ...this.#ownEnds])
     const bytes = await this.#exchange.ask(id, CopyRequestKind.STATE, { digestAt: [...ends] })
-    const state = parseCopyState(bytes, id)
+    return { state: parseCopyState(bytes, id), ends }
+  }
+
+  async #recordState(id: string, { state, ends }: PeerState): Promise<void> {
     this.#otherCopies.set(id, state)
     const end = state.report.endOffset
     if (!ends.has(end)) {
       this.#ownEnds = [...this.#ownEnds, end]
       const earlier = [...this.#otherCopies.keys()].filter((other) => other !== id)
-      await Promise.all(earlier.map((other) => this.#queryState(other)))
+      await Promise.all(
+        earlier.map(async (other) => this.#recordState(other, await this.#askState(other))),
+      )
     }
     this.#onChange()
   }

@@ -34,7 +34,8 @@ export class LegacyLogExchange {
   readonly #selfId: string
   readonly #send: SendCopyMessage
   readonly #waiting = new Map<number, Waiting>()
-  readonly #inFlight = new Map<string, number>()
+  /** The responses that are being prepared, by peer. */
+  readonly #inFlight = new Map<string, Set<Promise<void>>>()
   #nextId = 1
 
   constructor(selfId: string, copy: LegacyLogCopy, send: SendCopyMessage) {
@@ -76,8 +77,13 @@ export class LegacyLogExchange {
     start: number,
     end: number,
   ): void {
-    if (isCopyRequest(message)) void this.#respond(from, message)
+    if (isCopyRequest(message)) this.#accept(from, message)
     else if (isCopyResponse(message)) this.#settle(from, message, payload, start, end)
+  }
+
+  /** Resolves when the responses to all requests received so far have been passed to `send`. */
+  async whenResponded(): Promise<void> {
+    await Promise.all(this.#inFlight.values().flatMap((responses) => responses.values()))
   }
 
   onDisconnected(id: string): void {
@@ -102,19 +108,21 @@ export class LegacyLogExchange {
     else waiting.reject(new LedgerError('BAD_REQUEST', `${from}: ${refusal}`))
   }
 
-  async #respond(from: string, ask: CopyRequest): Promise<void> {
-    const busy = this.#inFlight.get(from) ?? 0
-    if (busy >= MAX_IN_FLIGHT) {
+  #accept(from: string, ask: CopyRequest): void {
+    const responses = this.#inFlight.getOrInsertComputed(from, () => new Set())
+    if (responses.size >= MAX_IN_FLIGHT) {
       this.#reply(from, ask.id, 'too many questions at once', Buffer.alloc(0))
       return
     }
-    this.#inFlight.set(from, busy + 1)
+    const response = this.#respond(from, ask).finally(() => responses.delete(response))
+    responses.add(response)
+  }
+
+  async #respond(from: string, ask: CopyRequest): Promise<void> {
     try {
       this.#reply(from, ask.id, '', await this.#copy.respond(ask))
     } catch (error) {
       this.#reply(from, ask.id, (error as Error).message, Buffer.alloc(0))
-    } finally {
-      this.#inFlight.set(from, (this.#inFlight.get(from) ?? 1) - 1)
     }
   }
 
