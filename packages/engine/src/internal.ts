@@ -2,7 +2,7 @@
  * The engine without `openLedger`, for RingLedger's own packages. This entry point is not
  * published.
  */
-export { startIoWorker } from '@ringledger/io'
+export { startIoWorker } from '@ringledger/io/readers'
 export type { LedgerHub, LedgerSurroundings } from './core/environment.ts'
 export { LedgerCore, type LedgerCoreHooks, TICK_MS } from './core/ledger-core.ts'
 export type { HealthView, OwnHealth, WatchedOwner } from './core/own-health.ts'

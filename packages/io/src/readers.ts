@@ -1,4 +1,7 @@
-/** The read-only subset of `index.ts`, which loads faster. */
+/**
+ * The subset of `index.ts` for threads that read the log and leave its changes to the I/O thread.
+ * It loads faster.
+ */
 
 export { readBootId } from './disk/boot-id.ts'
 export {
@@ -28,4 +31,14 @@ export {
 } from './disk/whole-files.ts'
 export { CommittedLogReader } from './entries/committed-log-reader.ts'
 export { BLOCKS_AROUND_BYTES, LogFileReader } from './entries/log-file-reader.ts'
-export { damageReporter, WRITE_TIME_BOUNDS_MS } from './thread/io-port.ts'
+export { type StoreConfig, storeLayout } from './files/config.ts'
+export { type Recovered, soundPositionOf } from './files/recovered.ts'
+export type { Finding } from './repair/repair-dependencies.ts'
+export { IoClient, type IoEventHandlers } from './thread/io-client.ts'
+export { startIoWorker } from './thread/io-launch.ts'
+export {
+  allocateIoPort,
+  damageReporter,
+  type IoPort,
+  WRITE_TIME_BOUNDS_MS,
+} from './thread/io-port.ts'

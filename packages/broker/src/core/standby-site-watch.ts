@@ -8,7 +8,7 @@ import type { Clock } from '@ringledger/base'
 import type { Raft } from '@ringledger/consensus'
 import type { ForeignMessage, LedgerCore } from '@ringledger/engine/internal'
 import type { StandbyProgress } from '@ringledger/engine/membership-steps'
-import { DiskError } from '@ringledger/io'
+import { DiskError } from '@ringledger/io/readers'
 import { ENTRY_HEADER_BYTES, msgStoreTimestamp } from '@ringledger/protocol'
 
 const QUERY = 'memberCommitQuery'

@@ -40,7 +40,7 @@ import {
   NodeDisk,
   type Recovered,
   soundPositionOf,
-} from '@ringledger/io'
+} from '@ringledger/io/readers'
 import {
   type NetworkLog,
   PeerHub,

@@ -1,7 +1,7 @@
 /** Builds the Raft state machine from a ledger's settings and its recovered store. */
 import type { Random } from '@ringledger/base'
 import { Raft, type RecoveredLog } from '@ringledger/consensus'
-import { type Recovered, soundPositionOf } from '@ringledger/io'
+import { type Recovered, soundPositionOf } from '@ringledger/io/readers'
 import { DEFAULT_FOUNDING_WAIT_MS, type LedgerSettings } from '../shared/settings.ts'
 
 /** The interval of Raft's clock ticks. */

@@ -5,7 +5,7 @@
  */
 import { dirname } from 'node:path'
 import { logEvent, NO_IDENTITY, type ReplicaIdentity, Standing } from '@ringledger/base'
-import { type Disk, DiskError, OpenMode, storeLayout } from '@ringledger/io'
+import { type Disk, DiskError, OpenMode, storeLayout } from '@ringledger/io/readers'
 import type { NetworkLog } from '@ringledger/network'
 import type { LedgerSettings } from '../shared/settings.ts'
 

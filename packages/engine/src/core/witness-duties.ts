@@ -5,7 +5,7 @@
  */
 import { LedgerError, type LogSink, logEvent } from '@ringledger/base'
 import type { CommittedBoundary, Replica } from '@ringledger/consensus'
-import { type Disk, type LogFileReader, storeLayout } from '@ringledger/io'
+import { type Disk, type LogFileReader, storeLayout } from '@ringledger/io/readers'
 import type { ForeignMessage } from '../shared/foreign-message.ts'
 import type { WitnessDisk } from '../shared/membership-steps.ts'
 import { isWitness, type LedgerSettings } from '../shared/settings.ts'

@@ -5,7 +5,7 @@ import {
   type SharedMemory,
   usesWebAssembly,
 } from '@ringledger/hot-path'
-import { allocateIoPort, type IoPort } from '@ringledger/io'
+import { allocateIoPort, type IoPort } from '@ringledger/io/readers'
 import { Doorbell, LogArena, type LogArenaShared } from 'sharedarraybuffer-ringbuffer'
 import type { LedgerSettings } from './settings.ts'
 

@@ -7,7 +7,7 @@
  */
 import { closeSync, fsyncSync, openSync, readSync } from 'node:fs'
 import { LedgerError, logEvent, onDisk, onSync, writeFully } from '@ringledger/base'
-import { NodeDisk, type StoreConfig, storeLayout } from '@ringledger/io'
+import { NodeDisk, type StoreConfig, storeLayout } from '@ringledger/io/readers'
 import { PLAIN_LOG_BLANK_BYTES, writePlainLogBlank } from '@ringledger/protocol'
 import type { PlainLogFile } from '../plain-log.ts'
 import { findMessagesEnd, hasMessage } from './file-end.ts'

@@ -1,7 +1,7 @@
 /** The entry point of a plain log's I/O thread, and the checks before it starts. */
 import { join } from 'node:path'
 import { LedgerError, workerUrl } from '@ringledger/base'
-import { NodeDisk } from '@ringledger/io'
+import { NodeDisk } from '@ringledger/io/readers'
 import { plainLogFiles } from '../files/file-list.ts'
 import type { LogPaths } from '../settings.ts'
 

@@ -2,7 +2,7 @@
  * The memory that the core thread and a plain log's I/O thread share in addition to the log arena.
  */
 import type { DiskLevel } from '@ringledger/base'
-import { WRITE_TIME_BOUNDS_MS } from '@ringledger/io'
+import { WRITE_TIME_BOUNDS_MS } from '@ringledger/io/readers'
 import { Doorbell, Histogram, type HistogramShared } from 'sharedarraybuffer-ringbuffer'
 
 export interface PlainIoShared {
