@@ -48,8 +48,12 @@ export function pageFile(name: string): PageFile | undefined {
   })
 }
 
-/** Fills the cache, so that the first visitor does not wait. */
+/**
+ * Fills the cache, so that the first visitor does not wait. A checkout would have to load the
+ * TypeScript compiler for that, just when the brokers of the quick start need the CPU.
+ */
 export function prepareFiles(): void {
+  if (!IS_BUILT) return
   for (const name of ['index.html', 'style.css', ...moduleNames()]) pageFile(name)
   for (const [served] of Object.values(LIBRARIES)) libraryFile(served)
 }
