@@ -365,6 +365,15 @@ describe('consuming', { concurrency: true }, () => {
     await assert.rejects(topic.consume({ group: 'g' }, assert.fail).closed, expected)
   })
 
+  test('a failed start that is caught through ready is not an unhandled rejection', async (t) => {
+    const { topic, group } = await open(t)
+    await topic.send(1)
+    group.fault = (request) => ({ ...group.serve(request), version: 437 })
+    await assert.rejects(topic.consume({ group: 'g' }, assert.fail).ready, { code: 'BAD_CONFIG' })
+    // Node.js reports unhandled rejections at the end of a turn.
+    await new Promise(setImmediate)
+  })
+
   test('a delay that no broker keeps is rejected', async (t) => {
     const { topic } = await open(t)
     await topic.send(1)

@@ -270,7 +270,15 @@ class MessagingClient implements Client {
     // A new promise, so that a failure that nobody awaits is an unhandled rejection.
     const closed = consumer.closed.finally(() => this.#consumers.delete(consumer))
     if (Symbol.asyncIterator in consumer) closed.catch(() => {})
-    return { ...consumer, closed }
+    return {
+      ...consumer,
+      closed,
+      get ready() {
+        // Both promises reject with the same failure, and handling one of them must be enough.
+        closed.catch(() => {})
+        return consumer.ready.then()
+      },
+    }
   }
 
   async #sendAll<Value>(
