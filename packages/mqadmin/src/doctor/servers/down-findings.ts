@@ -106,7 +106,7 @@ function waitingGroup(broker: string, waitsFor: string): Finding {
   return {
     kind: 'noLeader',
     broker,
-    problem: `${broker} has not started yet: its topics are not writable until ${waitsFor} is up`,
+    problem: `${broker} has not started yet: its topics are not writable until ${waitsFor} ${waitsFor.includes(',') ? 'are' : 'is'} up`,
     advice: `start ${waitsFor}: only the first start of a broker group needs all of its replicas`,
   }
 }
