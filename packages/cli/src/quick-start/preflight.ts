@@ -1,8 +1,8 @@
 /** Preflight checks. Each detects one reason why the cluster cannot start, and names the remedy. */
-import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
-import { LedgerError, shellWord } from '@ringledger/base'
+import { LedgerError, makeDirectory, makePrivateOnWindows, shellWord } from '@ringledger/base'
 import {
   type ClusterLayout,
   type ClusterOptions,
@@ -45,7 +45,8 @@ export function checkClusterOptions(
 export function checkWritable(directory: string): void {
   const probe = join(directory, '.write-probe')
   try {
-    makeDirectories(directory)
+    makePrivateOnWindows(directory)
+    makeDirectory(directory)
     writeFileSync(probe, 'x')
     rmSync(probe)
   } catch (error) {
@@ -54,16 +55,6 @@ export function checkWritable(directory: string): void {
     const text = `cannot write to ${directory}: ${reason}; choose another directory with --dir`
     throw new LedgerError('BAD_CONFIG', text, { cause: error })
   }
-}
-
-/**
- * Creates a directory and its parents. Node's own recursive mkdir never returns for a path in /proc
- * (Node 26.10).
- */
-function makeDirectories(directory: string): void {
-  if (existsSync(directory)) return
-  if (dirname(directory) !== directory) makeDirectories(dirname(directory))
-  mkdirSync(directory)
 }
 
 const REASONS: Readonly<Record<string, string>> = {
