@@ -56,8 +56,8 @@ export interface Access {
   readonly endpoint: string
   readonly localRelay?: { readonly nameServer: string }
   /** Read at each request, because its key may change. */
-  readonly admin: Credentials
-  readonly application: Credentials
+  readonly admin: Credentials | undefined
+  readonly application: Credentials | undefined
 }
 
 export class Applications {
@@ -215,7 +215,8 @@ export class Applications {
     const home = join(directory, name)
     mkdirSync(home)
     const program = PROGRAMS[name](home)
-    const env = { ...(program.env ?? process.env), ...signedBy(this.#access.application) }
+    const keys = signedBy(this.#access.application ?? { accessKey: '', secretKey: '' })
+    const env = { ...(program.env ?? process.env), ...keys }
     const address = speaksGrpc(name)
       ? this.#access.endpoint
       : (this.#access.localRelay?.nameServer ?? nameServer)

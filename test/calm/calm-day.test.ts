@@ -24,17 +24,23 @@ const OPERATIONS: Record<string, (operator: Operator) => Promise<void>> = {
   restart: (operator) => operator.restartOneByOne(),
   relayRestart: (operator) => operator.restartLocalRelay(),
   kill: (operator) => operator.killLeader(),
-  upgrade: (operator) => operator.changeRelease(ROOT),
+  upgrade: (operator) => operator.upgrade(),
   downgrade: (operator) => operator.downgrade(releasedCheckout()),
   // The last release must also open a store that this one has not closed.
   crashDowngrade: (operator) => operator.downgrade(releasedCheckout(), ['SIGTERM', 'SIGKILL']),
 }
 
 /** Returns the violations of the calm day. */
-async function rehearse(t: TestContext, front: Front, clients: string[], operations: string[]) {
+async function rehearse(
+  t: TestContext,
+  front: Front,
+  clients: string[],
+  operations: string[],
+  isOpen = false,
+) {
   const steps = CALM_OPERATIONS?.split(',') ?? operations
   const isReleased = CALM_REPLICAS === 'released' || steps.includes('upgrade')
-  const operator = await Operator.start(isReleased ? releasedCheckout() : ROOT, front)
+  const operator = await Operator.start(isReleased ? releasedCheckout() : ROOT, front, isOpen)
   const isGuaranteed = front !== 'none' && !steps.includes('crashDowngrade')
   const applications = new Applications(operator.brokerGroups, operator, isGuaranteed)
   operator.afterStep = () => applications.flow()
@@ -90,12 +96,14 @@ for (const [front, day] of Object.entries(RELAYED_DAYS)) {
   })
 }
 
-test('a rolling upgrade from the last release and a downgrade are planned operations', {
-  skip: skip || lacksRelease(),
-}, async (t) => {
-  const operations = ['upgrade', 'downgrade']
-  assert.deepEqual(await rehearse(t, 'shared port', Object.keys(PROGRAMS), operations), [])
-})
+for (const [kind, isOpen] of Object.entries({ 'with users': false, 'without users': true })) {
+  test(`${kind}, a rolling upgrade from the last release and a downgrade are planned operations`, {
+    skip: skip || lacksRelease(),
+  }, async (t) => {
+    const [clients, operations] = [Object.keys(PROGRAMS), ['upgrade', 'downgrade']]
+    assert.deepEqual(await rehearse(t, 'shared port', clients, operations, isOpen), [])
+  })
+}
 
 /**
  * The guarantee needs a group address, and that nothing fails. Otherwise "Delivery is at least

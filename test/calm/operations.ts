@@ -1,7 +1,7 @@
 /**
  * A broker group with users, TLS and a group address, and the planned operations of the manual on
  * it. It has three replicas, and a fourth that replaces one of them. With a relay, a second broker
- * group of one replica stands behind it too.
+ * group of one replica stands behind it too. An open one has neither users nor its own certificates.
  */
 
 import { X509Certificate } from 'node:crypto'
@@ -28,6 +28,7 @@ import { ask } from '../harness/name-server.ts'
 import { reconfigure } from '../harness/reconfigure.ts'
 import { type LocalRelay, startLocalRelay, startRelay } from '../harness/relay.ts'
 import { sendRequest } from '../load/load-message.ts'
+import { ROOT } from '../support/run-command.ts'
 
 const SEGMENT_BYTES = 1024 * 1024
 const OLD_SEGMENTS = 2
@@ -56,8 +57,9 @@ export interface Absence {
 export class Operator {
   /** The checkout that a replica runs from its next start on. */
   #checkout: string
-  admin: Credentials = { accessKey: 'admin', secretKey: 'admin-secret' }
-  readonly application: Credentials = { accessKey: 'shop', secretKey: 'shop-secret' }
+  readonly #isOpen: boolean
+  admin: Credentials | undefined
+  readonly application: Credentials | undefined
   cluster!: Cluster
   /** For gRPC clients. */
   endpoint = ''
@@ -71,12 +73,16 @@ export class Operator {
   readonly #absences = new Map<string, Absence>()
   readonly #certificates = mkdtempSync(join(tmpdir(), 'certificates-'))
 
-  private constructor(checkout: string) {
+  private constructor(checkout: string, isOpen: boolean) {
     this.#checkout = checkout
+    this.#isOpen = isOpen
+    if (isOpen) return
+    this.admin = { accessKey: 'admin', secretKey: 'admin-secret' }
+    this.application = { accessKey: 'shop', secretKey: 'shop-secret' }
   }
 
-  static async start(checkout: string, front: Front): Promise<Operator> {
-    const operator = new Operator(checkout)
+  static async start(checkout: string, front: Front, isOpen: boolean): Promise<Operator> {
+    const operator = new Operator(checkout, isOpen)
     await operator.#start(front)
     return operator
   }
@@ -104,16 +110,22 @@ export class Operator {
     }
   }
 
-  changeRelease(checkout: string, signals?: readonly Signal[]): Promise<void> {
-    this.#checkout = checkout
-    return this.restartOneByOne(signals)
+  /** By the changelog's steps. */
+  upgrade(): Promise<void> {
+    if (this.#isOpen) this.#configure({ allowAnonymous: 'true' })
+    this.#checkout = ROOT
+    return this.restartOneByOne()
   }
 
+  /** By the steps of docs/operate/upgrade.md. */
   async downgrade(checkout: string, signals?: readonly Signal[]): Promise<void> {
-    this.#configure({ allowReplicasWithoutSecret: 'true' })
-    await this.restartOneByOne()
-    this.#configure({ allowReplicasWithoutSecret: undefined })
-    await this.changeRelease(checkout, signals)
+    if (!this.#isOpen) {
+      this.#configure({ allowReplicasWithoutSecret: 'true' })
+      await this.restartOneByOne()
+    }
+    this.#configure({ allowReplicasWithoutSecret: undefined, allowAnonymous: undefined })
+    this.#checkout = checkout
+    await this.restartOneByOne(signals)
   }
 
   async restartLocalRelay(): Promise<void> {
@@ -218,16 +230,19 @@ export class Operator {
     })
     const trust = `peer.trustCertPath=${join(this.#certificates, 'peer-trusted.pem')}`
     const options = [...tls, trust, 'peer.mode=enforcing', 'test.mode.enable=false']
+    const JAVA_OPT = this.#isOpen ? '' : options.map((one) => `-Dtls.${one}`).join(' ')
     const common = {
       groupAddress: GROUP_ADDRESSES[front],
       checkout: () => this.#checkout,
-      environment: () => ({ JAVA_OPT: options.map((one) => `-Dtls.${one}`).join(' ') }),
+      environment: () => ({ JAVA_OPT }),
       settings: {
         ...STEADY_LEADER,
-        authenticationEnabled: 'true',
-        authorizationEnabled: 'true',
-        initAuthenticationUser: this.#initialUser,
-        innerClientAuthenticationCredentials: OLD_BROKER_USER,
+        ...(!this.#isOpen && {
+          authenticationEnabled: 'true',
+          authorizationEnabled: 'true',
+          initAuthenticationUser: this.#initialUser,
+          innerClientAuthenticationCredentials: OLD_BROKER_USER,
+        }),
         mappedFileSizeCommitLog: `${SEGMENT_BYTES}`,
         // With 64 KiB or less, Node.js cannot send to 0.5.0.
         maxMessageSize: `${4 * FILLER.length}`,
@@ -251,18 +266,21 @@ export class Operator {
       if (front === 'local relay') this.localRelay = await startLocalRelay(cluster, tls)
       else await startRelay(cluster, '-b', second.name, '--listen', second.groupAddress, tls)
     }
-    const { accessKey, secretKey } = this.application
     await this.cluster.createTopic('Old', 1, this.admin)
+    if (this.application !== undefined) await this.#admit(this.application)
+    const leader = await this.cluster.leader()
+    for (let bytes = 0; bytes < (OLD_SEGMENTS + 1) * SEGMENT_BYTES; bytes += FILLER.length) {
+      await ask(this.cluster.addressOf(leader), signed(sendRequest('Old', 0, FILLER), this.admin))
+    }
+  }
+
+  async #admit({ accessKey, secretKey }: Credentials): Promise<void> {
     await this.#run(`createUser -c ${CLUSTER_NAME} -u ${accessKey} -p ${secretKey}`)
     const permissions = '-r Topic:*,Group:* -a Pub,Sub -d Allow'
     await this.#run(`createAcl -c ${CLUSTER_NAME} -s User:${accessKey} ${permissions}`)
     // That client reads the configuration of its consumer groups.
     const ofMessaging = '-r Group:messaging-* -a Sub,Get -d Allow'
     await this.#run(`createAcl -c ${CLUSTER_NAME} -s User:${accessKey} ${ofMessaging}`)
-    const leader = await this.cluster.leader()
-    for (let bytes = 0; bytes < (OLD_SEGMENTS + 1) * SEGMENT_BYTES; bytes += FILLER.length) {
-      await ask(this.cluster.addressOf(leader), signed(sendRequest('Old', 0, FILLER), this.admin))
-    }
   }
 
   get #initialUser(): string {

@@ -14,7 +14,8 @@ consumers = []
 def started(client):
     client.set_namesrv_addr(sys.argv[1])
     keys = os.environ["ROCKETMQ_ACCESS_KEY"], os.environ["ROCKETMQ_SECRET_KEY"]
-    client.set_session_credentials(*keys, "ALIYUN")
+    if all(keys):
+        client.set_session_credentials(*keys, "ALIYUN")
     client.start()
     return client
 

@@ -13,10 +13,13 @@ public final class GrpcCalmDriver {
   private static Producer producer;
 
   public static void main(String[] args) throws Exception {
-    configuration = ClientConfiguration.newBuilder().setEndpoints(args[0]).enableSsl(true)
-        .setCredentialProvider(new StaticSessionCredentialsProvider(
-            System.getenv("ROCKETMQ_ACCESS_KEY"), System.getenv("ROCKETMQ_SECRET_KEY")))
-        .build();
+    var builder = ClientConfiguration.newBuilder().setEndpoints(args[0]).enableSsl(true);
+    String accessKey = System.getenv("ROCKETMQ_ACCESS_KEY");
+    if (!accessKey.isEmpty()) {
+      builder.setCredentialProvider(
+          new StaticSessionCredentialsProvider(accessKey, System.getenv("ROCKETMQ_SECRET_KEY")));
+    }
+    configuration = builder.build();
     BufferedReader input = new BufferedReader(new InputStreamReader(System.in));
     for (String line; (line = input.readLine()) != null; ) {
       String[] words = line.split(" ");

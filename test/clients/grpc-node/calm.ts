@@ -13,7 +13,7 @@ const { ConsumeResult, Producer, PushConsumer } = createRequire(join(directory, 
 const write = (...words: unknown[]): void => console.error(new Date(), ...words)
 const logger = { debug: () => {}, info: () => {}, warn: write, error: write }
 const { ROCKETMQ_ACCESS_KEY: accessKey, ROCKETMQ_SECRET_KEY: accessSecret } = process.env
-const sessionCredentials = { accessKey, accessSecret }
+const sessionCredentials = accessKey ? { accessKey, accessSecret } : undefined
 const options = { endpoints, namespace: '', logger, sessionCredentials }
 let producer: { send(message: object): Promise<unknown> } | undefined
 

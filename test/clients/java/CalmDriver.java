@@ -11,7 +11,7 @@ import org.apache.rocketmq.remoting.RPCHook;
 
 /** The application of test/calm/programs.ts. Its producer and consumers share their connections. */
 public final class CalmDriver {
-  private static final RPCHook SIGNER = new AclClientRPCHook(
+  private static final RPCHook SIGNER = System.getenv("ROCKETMQ_ACCESS_KEY").isEmpty() ? null : new AclClientRPCHook(
       new SessionCredentials(System.getenv("ROCKETMQ_ACCESS_KEY"), System.getenv("ROCKETMQ_SECRET_KEY")));
   private static final String INSTANCE = "calm" + ProcessHandle.current().pid();
 

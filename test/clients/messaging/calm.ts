@@ -6,7 +6,7 @@ import { connect } from '@ringledger/messaging'
 const { ROCKETMQ_ACCESS_KEY: accessKey, ROCKETMQ_SECRET_KEY: secretKey } = process.env
 const client = await connect({
   nameServers: process.argv[2],
-  credentials: { accessKey, secretKey },
+  credentials: accessKey ? { accessKey, secretKey } : undefined,
   tls: { rejectUnauthorized: false },
   onError: (error) => console.error(new Date(), error),
 })
