@@ -1,7 +1,7 @@
 /**
  * A broker group with users, TLS and a group address, and the planned operations of the manual on
  * it. It has three replicas, and a fourth that replaces one of them. With a relay, a second broker
- * group of one replica stands behind it too. An open one has neither users nor its own certificates.
+ * group of one replica stands behind it too. An open one has no users or certificates.
  */
 
 import { X509Certificate } from 'node:crypto'

@@ -1,6 +1,7 @@
 /**
  * One application for each real client, which `ClientDriver` runs. It signs with the keys in its
- * environment unless they are empty, and executes one command at a time. KIND is `ordered` or `concurrent`:
+ * environment unless they are empty, and executes one command at a time. KIND is `ordered` or
+ * `concurrent`:
  *
  *   consume TOPIC KIND GROUP   starts a push consumer, whose listener reports each body as `key`
  *   send TOPIC KIND BODY       one synchronous send, which the application does not repeat
