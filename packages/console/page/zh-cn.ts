@@ -212,6 +212,7 @@ export const CHINESE = {
   'Group address: {address}.': '组地址：{address}。',
   'It does not respond to this host.': '该地址未响应本主机。',
   'It reaches no leader.': '中继无法连接 Leader。',
+  'It reaches no name server.': '中继无法连接任何 NameServer。',
   'Its status is unknown: {reason}': '状态未知：{reason}',
   'Relay: {release}. Its connections: {count}.': '中继：{release}。连接数：{count}。',
   'gRPC consumers': 'gRPC 协议的消费者',

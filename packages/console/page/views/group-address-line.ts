@@ -31,5 +31,6 @@ export function groupAddressLine(row: GroupAddress): ComponentChild {
 function problemOf({ silence, rejection, relay }: GroupAddress): string | undefined {
   if (silence !== undefined) return t('It does not respond to this host.')
   if (rejection !== undefined) return t('Its status is unknown: {reason}', { reason: rejection })
-  return relay?.leader === '' ? t('It reaches no leader.') : undefined
+  if (relay?.leader === '') return t('It reaches no leader.')
+  return relay?.nameServerProblem ? t('It reaches no name server.') : undefined
 }

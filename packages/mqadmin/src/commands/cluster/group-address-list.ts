@@ -37,7 +37,9 @@ export async function groupAddressList(admin: Admin, brokers: readonly Broker[])
       ...[cluster, broker, groupAddress],
       relay?.release ?? ((silence ?? rejection) === undefined ? 'none' : ''),
       relay?.connections,
-      silence ?? rejection ?? (relay?.leader === '' ? 'it reaches no leader' : undefined),
+      silence ??
+        rejection ??
+        (relay?.leader === '' ? 'it reaches no leader' : relay?.nameServerProblem),
     ]),
     empty: 'no broker group has a group address',
   } as const

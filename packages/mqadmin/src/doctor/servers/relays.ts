@@ -5,7 +5,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { visible } from '@ringledger/base'
 import { RejectedError } from '../../client/errors.ts'
-import { factOrDenial } from '../../client/fact.ts'
+import { answerOf, factOrDenial } from '../../client/fact.ts'
 import { relayStatus } from '../../queries/relay-status.ts'
 import type { ClusterFacts, Finding, NodeFacts, RelayGap } from '../facts/facts.ts'
 import { responds } from '../facts/group-state.ts'
@@ -23,18 +23,16 @@ export async function relayGapsOf(
   const running = new Set(nodes.filter(responds).map(({ address }) => address))
   const gapsAt = async (broker: string, relay: string): Promise<RelayGap[]> => {
     const fact = await factOrDenial(relayStatus(inquiry.admin, relay))
-    if (fact.kind !== 'answered') {
-      // Without a name server, a relay cannot check the caller, and tells only that.
-      const problem = fact.error instanceof RejectedError && fact.error.ext.nameServerProblem
-      return problem ? [{ broker, relay, state: 'noNameServer', problem }] : []
-    }
-    const { replicas, nameServerProblem } = fact.value
-    if (nameServerProblem === undefined) inquiry.skip("the relay's name servers", relay)
-    return replicas.flatMap(({ address, state }): RelayGap | [] =>
+    const status = answerOf(fact)
+    // A relay without a name server cannot check the caller, and names the cause in its rejection.
+    const rejection = fact.kind !== 'answered' && fact.error instanceof RejectedError && fact.error
+    const problem = rejection ? rejection.ext.nameServerProblem : status?.nameServerProblem
+    const gaps = (status?.replicas ?? []).flatMap(({ address, state }): RelayGap | [] =>
       running.has(address) && (state === 'unreachable' || state === 'unsupported')
         ? { broker, relay, address, state }
         : [],
     )
+    return problem ? [...gaps, { broker, relay, state: 'noNameServer', problem }] : gaps
   }
   const gaps = addresses.map(async ({ broker, address }) => {
     if ((await gapsAt(broker, address)).length === 0) return []
