@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { connect } from '@ringledger/messaging'
-import { newDriver, produce } from '../harness/client-test.ts'
+import { newDriver, patient, produce } from '../harness/client-test.ts'
 import { CLUSTER_NAME, STEADY_LEADER, useCluster } from '../harness/cluster.ts'
 import { eventually } from '../harness/eventually.ts'
 import { GRPC_CLIENTS } from '../harness/grpc-clients.ts'
@@ -57,7 +57,11 @@ test('mqadmin deletes a consumer group only once its consumers have stopped, or 
     '-m',
     'POP',
   ])
-  const java = newDriver(context, cluster(), (home) => javaClient('5.5.1', home))
+  const java = newDriver(
+    context,
+    cluster(),
+    patient((home) => javaClient('5.5.1', home)),
+  )
   const go = newDriver(context, { directory, nameServer: groupAddress }, GRPC_CLIENTS.go)
   const client = await connect({ nameServers: nameServer, onError: () => {} })
   context.after(() => client.close())

@@ -7,7 +7,7 @@ import { readdirSync, utimesSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, test } from 'node:test'
 import { RequestCode } from '@ringledger/protocol'
-import { newName, produce, useDriver } from '../harness/client-test.ts'
+import { newName, patient, produce, useDriver } from '../harness/client-test.ts'
 import { STEADY_LEADER, useCluster } from '../harness/cluster.ts'
 import { eventually } from '../harness/eventually.ts'
 import { ConsumerGroup } from '../harness/group.ts'
@@ -36,8 +36,11 @@ describe('moved messages', { skip: missingTools('java', 'mvn', 'go') || lacksRel
       transactionTimeOut: '3600000',
     },
   })
-  const java = useDriver(cluster, (home) => javaClient('5.4.0', home))
-  const go = useDriver(cluster, goClient)
+  const java = useDriver(
+    cluster,
+    patient((home) => javaClient('5.4.0', home)),
+  )
+  const go = useDriver(cluster, patient(goClient))
   const scene = new GrpcScene(cluster, async () => cluster().addressOf(NEW))
   const admin = async (line) =>
     JSON.parse(await mqadminAt(cluster(), [...line.split(' '), '--json']))

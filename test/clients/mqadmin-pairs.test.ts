@@ -11,7 +11,7 @@ import { APACHE_COMMANDS } from '../../packages/mqadmin/src/apache-output/index.
 import { replaced } from '../../packages/mqadmin/src/commands/replaced.ts'
 import { mqadminMain } from '../../packages/mqadmin/src/main.ts'
 import type { Program } from '../harness/client-driver.ts'
-import { newDriver, produce } from '../harness/client-test.ts'
+import { newDriver, patient, produce } from '../harness/client-test.ts'
 import { CLUSTER_NAME, STEADY_LEADER, useCluster } from '../harness/cluster.ts'
 import { eventually } from '../harness/eventually.ts'
 import { ConsumerGroup } from '../harness/group.ts'
@@ -248,7 +248,11 @@ async function prepare(owner): Promise<Record<string, string>> {
     const group = { groupName: `${name}-list`, retryMaxTimes: 4 }
     writeFileSync(join(directory, `${name}-groups.json`), JSON.stringify([group]))
   }
-  const driver = newDriver(owner, cluster(), (home) => javaClient('5.5.0', home))
+  const driver = newDriver(
+    owner,
+    cluster(),
+    patient((home) => javaClient('5.5.0', home)),
+  )
   const members = new ConsumerGroup(cluster(), driver, { topic: 'T', group: 'G', queues: 4 })
   await members.join('m1')
   const sent = await produce(driver, { topic: 'T', count: 20, mode: 'ordered', group: 'P' })

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import type { ClientDriver } from '../harness/client-driver.ts'
-import { newDriver, produce } from '../harness/client-test.ts'
+import { newDriver, patient, produce } from '../harness/client-test.ts'
 import { BROKER_NAME, CLUSTER_NAME, STEADY_LEADER, useCluster } from '../harness/cluster.ts'
 import { eventually } from '../harness/eventually.ts'
 import { ConsumerGroup } from '../harness/group.ts'
@@ -75,7 +75,11 @@ async function leaderAddress(): Promise<string> {
 async function prepare(): Promise<void> {
   if (skip !== false) return
   admin = newDriver(file, cluster(), javaAdmin)
-  const driver = newDriver(file, cluster(), (home) => javaClient('5.4.0', home))
+  const driver = newDriver(
+    file,
+    cluster(),
+    patient((home) => javaClient('5.4.0', home)),
+  )
   const made = await real('updateTopic', '-c', CLUSTER_NAME, '-t', TOPIC, '-r', '4', '-w', '4')
   assert.match(made, /create topic to [\d.:]+ success/)
   const group = await real('updateSubGroup', '-c', CLUSTER_NAME, '-g', GROUP, '-r', '3')
@@ -335,7 +339,11 @@ test('the next leader reports the same', { skip }, async () => {
 })
 
 test('resetOffsetByTime moves a group back and forth', { skip }, async () => {
-  const driver = newDriver(file, cluster(), (home) => javaClient('5.4.0', home))
+  const driver = newDriver(
+    file,
+    cluster(),
+    patient((home) => javaClient('5.4.0', home)),
+  )
   const group = 'admin-reset'
   const members = new ConsumerGroup(cluster(), driver, { topic: TOPIC, group, queues: QUEUES })
   await members.join('m1')

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { RequestCode } from '@ringledger/protocol'
-import { useDriver } from '../harness/client-test.ts'
+import { patient, useDriver } from '../harness/client-test.ts'
 import { BROKER_NAME, STEADY_LEADER, useCluster } from '../harness/cluster.ts'
 import { GrpcScene } from '../harness/grpc-scene.ts'
 import { ask } from '../harness/name-server.ts'
@@ -12,7 +12,10 @@ import { missingTools } from '../support/external-tools.ts'
 const skip = missingTools('java', 'mvn')
 const cluster = useCluster({ nodes: 3, settings: STEADY_LEADER })
 const proxy = useProxy(cluster)
-const remoting = useDriver(cluster, (home) => javaClient('5.5.1', home))
+const remoting = useDriver(
+  cluster,
+  patient((home) => javaClient('5.5.1', home)),
+)
 const scene = new GrpcScene(cluster, async () => (await proxy()).endpoint)
 
 test('a push consumer of the remoting protocol pops if an administrator wants it', {

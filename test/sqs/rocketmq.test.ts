@@ -1,7 +1,7 @@
 /** SQS clients and Java's RocketMQ clients share a topic. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { newDriver, produce, QUEUES } from '../harness/client-test.ts'
+import { newDriver, patient, produce, QUEUES } from '../harness/client-test.ts'
 import { CLUSTER_NAME, useCluster } from '../harness/cluster.ts'
 import { eventually } from '../harness/eventually.ts'
 import { mqadminAt } from '../harness/mqadmin.ts'
@@ -16,7 +16,11 @@ const cluster = useCluster({ nodes: 1 })
 
 test('an existing topic is a queue, and messages pass in both directions', { skip }, async (t) => {
   await cluster().createTopic(topic, QUEUES)
-  const remoting = newDriver(t, cluster(), (home) => javaClient('5.5.1', home))
+  const remoting = newDriver(
+    t,
+    cluster(),
+    patient((home) => javaClient('5.5.1', home)),
+  )
   const endpoint = { directory: cluster().directory, nameServer: cluster().addressOf('n0') }
   const grpc = newDriver(t, endpoint, grpcClient)
   // The remoting client compresses bodies of this size.

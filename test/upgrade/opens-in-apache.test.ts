@@ -7,7 +7,7 @@ import { mkdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, type TestContext, test } from 'node:test'
 import { isDeepStrictEqual } from 'node:util'
-import { newDriver, newName } from '../harness/client-test.ts'
+import { newDriver, newName, patient } from '../harness/client-test.ts'
 import { BROKER_NAME, Cluster } from '../harness/cluster.ts'
 import { eventually } from '../harness/eventually.ts'
 import { javaClient } from '../harness/tools.ts'
@@ -78,7 +78,11 @@ async function writeAndStop(cluster: Cluster): Promise<WrittenGroup> {
         offsetsFileOf(cluster, KILLED).includes(second.halfway.group) ? true : undefined,
       { what: 'the saved offset of the second group' },
     )
-    const driver = newDriver(owner, cluster, (home) => javaClient('4.9.4', home))
+    const driver = newDriver(
+      owner,
+      cluster,
+      patient((home) => javaClient('4.9.4', home)),
+    )
     const topic = first.halfway.topic
     await driver.call('produce', { topic, prefix: newName('late'), count: 100, mode: 'async' })
     const all = await servedBy(cluster.addressOf(await cluster.leader()))
@@ -138,7 +142,11 @@ async function assertGroupsResume(
 ): Promise<void> {
   if (cluster === undefined) throw new Error('skipped')
   // A lite pull consumer of 5.4.0 sends requests that a broker of 4.9.4 does not know.
-  const driver = newDriver(context, cluster, (home) => javaClient(version, home))
+  const driver = newDriver(
+    context,
+    cluster,
+    patient((home) => javaClient(version, home)),
+  )
   for (const one of written) await assertConsumptionResumes(driver, one, content)
 }
 

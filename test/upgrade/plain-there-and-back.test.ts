@@ -7,7 +7,7 @@ import assert from 'node:assert/strict'
 import { existsSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { before, describe, test } from 'node:test'
-import { newName, useDriver } from '../harness/client-test.ts'
+import { newName, patient, useDriver } from '../harness/client-test.ts'
 import { BROKER_NAME, useCluster } from '../harness/cluster.ts'
 import { eventually } from '../harness/eventually.ts'
 import { javaClient } from '../harness/tools.ts'
@@ -31,7 +31,10 @@ describe(`a plain store of Apache's ${VERSION}`, { skip }, () => {
   let served: Served
   const written: Written[] = []
 
-  const driver = useDriver(cluster, (home) => javaClient(VERSION, home))
+  const driver = useDriver(
+    cluster,
+    patient((home) => javaClient(VERSION, home)),
+  )
 
   function write(createTopic: (topic: string) => Promise<void>): Promise<Written> {
     const leader = async (): Promise<string> => cluster().addressOf(NODE)
