@@ -44,13 +44,12 @@ export function withAllBrokerGroups(
   topic: string,
   proceed: (groups: readonly BrokerGroup[]) => void,
 ): void {
-  const { context } = call
-  if (context.settings.nameServers.length === 0) withBrokerGroups(call, topic, proceed)
-  else {
-    context.clusterRoutes.findForKey(topic, (route) => {
-      call.attempt(() => proceed(groupsIn(withAbsent(route, topic, context), topic, context)))
-    })
+  const { context, request } = call
+  const onRoute = (route: TopicRoute | undefined): void => {
+    call.attempt(() => proceed(groupsIn(withAbsent(route, topic, context), topic, context)))
   }
+  if (context.settings.nameServers.length === 0) withBrokerGroups(call, topic, proceed)
+  else context.clusterRoutes.findForKey(topic, onRoute, request.isForwarded)
 }
 
 function withAbsent(

@@ -49,11 +49,13 @@ export function postCall(
   method: string,
   write: Write,
   ext: object = {},
+  forwardedFrom?: string,
 ): number {
   const writer = new MessageWriter().begin()
   write(writer)
   const header = { method, clientId: 'client', ...ext }
-  return broker.post({ code: GRPC_CALL, ext: header, body: Buffer.from(writer.finish()) })
+  const body = Buffer.from(writer.finish())
+  return broker.post({ code: GRPC_CALL, ext: header, body, forwardedFrom })
 }
 
 export function call(

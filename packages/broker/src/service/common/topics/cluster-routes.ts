@@ -21,6 +21,11 @@ const FORGET_MS = 120_000
 const HOLD_MS = 700
 /** A name server delays a route by up to 2 s during an election, and clients wait for 3 s. */
 const KEY_HOLD_MS = 2_500
+/**
+ * A former leader closes its clients' connections after 2 s, and a send that is stored later than
+ * that becomes a duplicate. A client's three attempts together still outlast an election.
+ */
+const FORWARDED_KEY_HOLD_MS = 700
 const LOOK_MS = 100
 const MAX_TOPICS = LIMITS.routedTopics.capacity
 const MAX_WAITING = 20_000
@@ -103,10 +108,11 @@ export class ClusterRoutes implements BrokerService {
    * Like `findQuickly`, for mapping a key. A route from before the topic's last change counts as
    * unavailable: the end of a pause for scaling is such a change.
    */
-  findForKey(topic: string, onRoute: OnRoute): void {
+  findForKey(topic: string, onRoute: OnRoute, isForwarded = false): void {
     const nowMs = this.#clock.monotonicMs()
     const known = this.#routes.get(topic) ?? unknownRoute(nowMs)
-    const untilMs = (known.doubtedMs ?? 0) + KEY_HOLD_MS
+    const holdMs = isForwarded ? FORWARDED_KEY_HOLD_MS : KEY_HOLD_MS
+    const untilMs = Math.min((known.doubtedMs ?? 0) + KEY_HOLD_MS, nowMs + holdMs)
     const isFull = !this.#routes.has(topic) && this.#routes.size >= MAX_TOPICS
     known.wantedAtMs = nowMs
     if (known.doubtedMs === undefined) onRoute(known.route)
