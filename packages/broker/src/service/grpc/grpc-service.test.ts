@@ -263,30 +263,36 @@ for (const [when, siteName, own] of [
   })
 }
 
-test('a forwarded send with a key fails before its drain ends, so that its retry is no duplicate', (t) => {
-  const broker = grpcLeader(t, { nameServers: ['ns:1'] })
-  const { settings, store } = broker.agent.context
-  const send = (forwardedFrom?: string) => {
-    const message = oneMessage('x', { group: 'key', type: 2 })
-    const opaque = postCall(broker, 'SendMessage', message, { hop: 'first' }, forwardedFrom)
+for (const isBusy of [false, true]) {
+  const thread = isBusy ? 'a busy' : 'an idle'
+  test(`on ${thread} thread, a forwarded send with a key fails before its drain ends`, (t) => {
+    const broker = grpcLeader(t, { nameServers: ['ns:1'] })
+    const { settings, store } = broker.agent.context
+    const send = (forwardedFrom?: string) => {
+      const message = oneMessage('x', { group: 'key', type: 2 })
+      const opaque = postCall(broker, 'SendMessage', message, { hop: 'first' }, forwardedFrom)
+      broker.run()
+      return opaque
+    }
+    const [forwarded, direct] = [send('10.0.0.7:1'), send()]
+    broker.advance(600)
+    assert.equal(responseTo(broker, forwarded), undefined)
+    broker.clock.advance(DRAIN_LIMIT_MS / 2 - 600)
+    const codeOf = (opaque) => at(responseTo(broker, opaque)[0], 1, 1)
+    if (!isBusy) {
+      broker.run()
+      assert.equal(codeOf(forwarded), GrpcCode.HA_NOT_AVAILABLE)
+    }
+    broker.clock.advance(DRAIN_LIMIT_MS / 2)
+    const own = { readQueueNums: 2, writeQueueNums: 2, perm: 6, members: ['10.0.0.1:1'] }
+    const routes = new Map([['T', new Map([[settings.brokerName, own]])]])
+    broker.agent.onClusterResponses({ routes, consumers: new Map() })
     broker.run()
-    return opaque
-  }
-  const first = send('10.0.0.7:1')
-  broker.advance(600)
-  assert.equal(responseTo(broker, first), undefined)
-  broker.advance(DRAIN_LIMIT_MS / 2 - 600)
-  assert.equal(at(responseTo(broker, first)[0], 1, 1), GrpcCode.HA_NOT_AVAILABLE)
-
-  const retry = send()
-  broker.advance(DRAIN_LIMIT_MS / 2 + 100)
-  const own = { readQueueNums: 2, writeQueueNums: 2, perm: 6, members: ['10.0.0.1:1'] }
-  const routes = new Map([['T', new Map([[settings.brokerName, own]])]])
-  broker.agent.onClusterResponses({ routes, consumers: new Map() })
-  broker.run()
-  assert.equal(at(responseTo(broker, retry)[0], 1, 1), OK)
-  assert.equal(store.queues.maxOffset('T', 0) + store.queues.maxOffset('T', 1), 1)
-})
+    if (isBusy) assert.equal(codeOf(forwarded), GrpcCode.HA_NOT_AVAILABLE)
+    assert.equal(codeOf(direct), OK)
+    assert.equal(store.queues.maxOffset('T', 0) + store.queues.maxOffset('T', 1), 1)
+  })
+}
 
 test('calls that are wrong or unknown say so', (t) => {
   const broker = grpcLeader(t)

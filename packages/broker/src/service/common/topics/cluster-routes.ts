@@ -208,9 +208,10 @@ export class ClusterRoutes implements BrokerService {
     const due = this.#waiting.filter(isDue)
     if (due.length === 0) return
     this.#waiting = this.#waiting.filter((waiting) => !isDue(waiting))
-    for (const { topic, onRoute, isForKey } of due) {
-      const wanted = this.#routes.get(topic)
-      onRoute(isForKey && wanted?.doubtedMs !== undefined ? undefined : wanted?.route)
+    const nowMs = this.#clock.monotonicMs()
+    for (const { topic, untilMs, onRoute, isForKey } of due) {
+      // A busy thread can find the route before it notices the end of a wait.
+      onRoute(isForKey && nowMs >= untilMs ? undefined : this.#routes.get(topic)?.route)
     }
   }
 }
