@@ -176,15 +176,19 @@ async function runsUnderJest(): Promise<void> {
   const directory = join(project.directory, 'jest')
   mkdirSync(directory)
   writeFileSync(join(directory, 'package.json'), '{}')
-  const source = `test('lists', async () => {
+  const source = `let broker
+  afterEach(() => broker.close(), 300_000)
+  test('lists', async () => {
     jest.useFakeTimers()
-    const broker = await require('ringledger/broker').startBroker()
+    broker = await require('ringledger/broker').startBroker()
     expect(await broker.messages('orders')).toStrictEqual([])
     const orders = (await broker.connect()).topic('orders', { valueEncoding: 'utf8' })
     await expect(orders.send(1)).rejects.toThrow(require('ringledger/messaging').MessagingError)
     await orders.send('first', { properties: { a: 'b' } })
     await new Promise((resolve) => orders.consume({ group: 'billing' }, resolve))
-    await broker.close()
+    await new Promise((resolve) => {
+      orders.consumeBatches({ group: 'audit', batchSize: 2 }, resolve)
+    })
   }, 300_000)`
   writeFileSync(join(directory, 'orders.test.js'), source)
   const jest = join(modules, 'node_modules/jest/bin/jest.js')

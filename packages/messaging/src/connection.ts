@@ -4,7 +4,6 @@
  * healthy server look silent.
  */
 import { connect as connectTcp, isIP, type Socket } from 'node:net'
-import { nextTick } from 'node:process'
 import { clearInterval, setImmediate, setInterval } from 'node:timers'
 import {
   checkServerIdentity,
@@ -25,6 +24,7 @@ import {
 } from '@ringledger/protocol'
 import { type ClientOptions, MessagingError } from './api.ts'
 import { wrapped } from './errors.ts'
+import { soon } from './soon.ts'
 
 export type Request = Pick<CommandInit, 'code' | 'ext' | 'body'>
 
@@ -110,7 +110,7 @@ export class Connection {
       // The requests of one write share a system call and a commit.
       if (this.#socket.writableCorked === 0) {
         this.#socket.cork()
-        const later = SHARES_WRITE.includes(code) ? setImmediate : nextTick
+        const later = SHARES_WRITE.includes(code) ? setImmediate : soon
         later(() => this.#socket.uncork())
       }
       this.#socket.write(frame)

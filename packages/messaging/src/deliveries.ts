@@ -8,6 +8,7 @@ import { check, checkNames, integer } from './errors.ts'
 import { type Codec, Decoded } from './message.ts'
 import { MAX_RETRY_DELAY_MS } from './outcomes.ts'
 import type { Route } from './route.ts'
+import { soon } from './soon.ts'
 
 const PROCESS = tracingChannel('ringledger.messaging.process')
 
@@ -110,7 +111,7 @@ export function consumeBatches<Value>(
     start(job) {
       messages.push(new Delivered(job, codec))
       if (jobs.push(job) === batchSize) flush()
-      else if (jobs.length === 1) queueMicrotask(flush)
+      else if (jobs.length === 1) soon(flush)
     },
   })
   return faceOf(consumer)

@@ -10,6 +10,7 @@ import { DEDUPLICATE_EACH_FIELD, type RemotingCommand, RequestCode } from '@ring
 import { type ClientOptions, MessagingError } from './api.ts'
 import { Connection, type ConnectionOwner, type Request } from './connection.ts'
 import { asError, isTransient } from './errors.ts'
+import { soon } from './soon.ts'
 
 const DEFAULT_TIMEOUT_MS = 10_000
 const FIRST_BACKOFF_MS = 10
@@ -131,8 +132,8 @@ export class Servers implements ConnectionOwner {
   report(error: MessagingError): void {
     const { onError } = this.options
     if (this.#closed) return
-    // What it throws is the application's uncaught exception, and does not stop the caller.
-    if (onError !== undefined) queueMicrotask(() => onError(error))
+    // What it throws is the application's unhandled rejection, and does not stop the caller.
+    if (onError !== undefined) soon(() => onError(error))
     else if (performance.now() - this.#warnedMs >= WARNING_INTERVAL_MS) {
       this.#warnedMs = performance.now()
       process.emitWarning(error)
