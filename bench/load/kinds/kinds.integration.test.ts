@@ -6,7 +6,8 @@ import { measureFlow } from '../flow/flow.ts'
 import { type KindBroker, startBroker } from './broker.ts'
 import { CELLS, measureCell, PROTOCOLS, settingsFor } from './cells.ts'
 
-describe('with users and TLS', { concurrency: true }, () => {
+// With all cells at once, their TLS handshakes time out on a slow machine.
+describe('with users and TLS', { concurrency: 4 }, () => {
   let broker: KindBroker
   before(async () => {
     const settings = settingsFor({ kind: 'lite', protocol: 'grpc' })
