@@ -1,5 +1,5 @@
 # An image with mqnamesrv, mqbroker and mqadmin. In a clone:
-#   docker build -f deploy/docker/Dockerfile -t ringledger:0.8.0 .
+#   docker build -f deploy/docker/Dockerfile -t ringledger:0.8.0-dev .
 FROM node:26.15.1-slim AS build
 WORKDIR /src
 COPY . .

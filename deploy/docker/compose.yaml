@@ -15,7 +15,7 @@ configs:
       innerClientAuthenticationCredentials={"accessKey":"node","secretKey":"${NODE_SECRET:?is the secret key of the brokers}"}
 
 x-broker: &broker
-  image: ringledger:0.8.0
+  image: ringledger:0.8.0-dev
   restart: on-failure
   # 15 s, and stopGraceMs.
   stop_grace_period: 60s
@@ -35,7 +35,7 @@ x-broker: &broker
 services:
   namesrv:
     build: { context: ../.., dockerfile: deploy/docker/Dockerfile }
-    image: ringledger:0.8.0
+    image: ringledger:0.8.0-dev
     command: [mqnamesrv, -c, /users, kvConfigPath=/data/kvConfig.json]
     configs: [users]
     restart: on-failure

@@ -17,7 +17,7 @@ spec:
   restartPolicy: Never
   containers:
     - name: store
-      image: ringledger:0.8.0
+      image: ringledger:0.8.0-dev
       imagePullPolicy: IfNotPresent
       securityContext:
         allowPrivilegeEscalation: false

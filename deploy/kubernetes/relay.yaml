@@ -69,7 +69,7 @@ spec:
                   matchExpressions: [{ key: app, operator: In, values: [ringledger-relay, ringledger] }]
       containers:
         - name: relay
-          image: ringledger:0.8.0
+          image: ringledger:0.8.0-dev
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false

@@ -110,7 +110,7 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: console
-          image: ringledger:0.8.0
+          image: ringledger:0.8.0-dev
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -180,7 +180,7 @@ spec:
                   matchLabels: { app: ringledger }
       containers:
         - name: broker
-          image: ringledger:0.8.0
+          image: ringledger:0.8.0-dev
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -275,7 +275,7 @@ spec:
                   matchLabels: { app: ringledger-namesrv }
       containers:
         - name: namesrv
-          image: ringledger:0.8.0
+          image: ringledger:0.8.0-dev
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
