@@ -120,8 +120,9 @@ async function runApacheAdmin(operator: Operator): Promise<void> {
   assert.match(await run('a-wrong-secret', 'topicList'), /CODE: 16/)
 }
 
+// One program at a time: on a busy machine, a new JVM misses its own 3 s limit for the first route.
 for (const hosts of ['DNS names', 'addresses']) {
-  describe(`three servers with ${hosts}`, { skip, concurrency: 3 }, () => {
+  describe(`three servers with ${hosts}`, { skip }, () => {
     const operator = new Operator()
 
     before(async () => {
