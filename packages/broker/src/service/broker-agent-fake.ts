@@ -56,7 +56,7 @@ export interface TestRequest {
   /** Further bits. */
   readonly flag?: number
   /** A follower forwarded the request for a client on this host. */
-  readonly forwardedFrom?: string
+  readonly forwardedFrom?: string | undefined
   readonly version?: number
   readonly language?: Language
 }
