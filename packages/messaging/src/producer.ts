@@ -24,6 +24,7 @@ import { asError, isTransient, rejection } from './errors.ts'
 import type { Encoded } from './message.ts'
 import type { Route } from './route.ts'
 import type { SendBuffer } from './send-buffer.ts'
+import { soon } from './soon.ts'
 
 /** Only a half message gets `offsetId`. */
 export type Stored = Receipt & { readonly offsetId?: string | undefined }
@@ -148,7 +149,7 @@ export class Producer {
   /** Fails the key's next sends too, until their caller has had a chance to see the error. */
   noteFailure(orderKey: string | undefined, error: MessagingError): void {
     if (orderKey === undefined || this.#failedKeys.has(orderKey)) return
-    if (this.#failedKeys.size === 0) Promise.resolve().then(() => this.#failedKeys.clear())
+    if (this.#failedKeys.size === 0) soon(() => this.#failedKeys.clear())
     this.#failedKeys.set(orderKey, error)
   }
 

@@ -68,6 +68,11 @@ export const LEADER_CONNECT_MS = 500
 /** For the leader's response. The client has given up by then. */
 export const LEADER_RESPONSE_MS: number = SEND_TIMEOUT_MS
 export const LEADER_POLL_MS: number = SUSPEND_MS + LEADER_RESPONSE_MS
+/**
+ * A send with a key waits for its route. Stored after the end of its drain, it would become a
+ * duplicate. A client's three attempts together still outlast an election.
+ */
+export const FORWARDED_KEY_HOLD_MS = 700
 export const OTHER_GROUP_CONNECT_MS = 1_000
 /** The other broker group may have to elect a leader first. */
 export const OTHER_GROUP_RESPONSE_MS: number = CONNECTION_HOLD_MS + LEADER_RESPONSE_MS
@@ -147,6 +152,7 @@ const ORDER: readonly (readonly [string, ...number[]])[] = [
   ['the leader ends a spliced connection first', DRAIN_LIMIT_MS, SPLICED_DRAIN_LIMIT_MS],
   ['a send outlasts a drain', SILENT_LEADER_MS, SPLICED_DRAIN_LIMIT_MS, SEND_TIMEOUT_MS],
   ['a drain that is announced late still ends first', ANNOUNCE_STOP_MS, SPLICE_MARGIN_MS],
+  ['a forwarded send with a key ends before its drain', FORWARDED_KEY_HOLD_MS, DRAIN_LIMIT_MS],
   ['a forwarded poll ends in time', LEADER_POLL_MS, OTHER_GROUP_POLL_MS, LONG_POLL_TIMEOUT_MS],
   ['a late poll ends in time', SUSPEND_MS + LATE_POLL_MS, LONG_POLL_TIMEOUT_MS],
   ['a relay repeats a send in time', RELAY_SHORT_SETTLE_MS, RELAY_SETTLE_MS, SEND_TIMEOUT_MS],

@@ -7,6 +7,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { Clock } from '@ringledger/base'
 import { LIMITS } from '@ringledger/base'
+import { FORWARDED_KEY_HOLD_MS } from '@ringledger/network/shared'
 import { type AbsentBrokers, isWriteable, sqsTopicOf } from '@ringledger/protocol'
 import type { StateRecord } from '@ringledger/store/state'
 import type { ClusterResponses, TopicRoute } from '../../../shared/cluster-questions.ts'
@@ -21,11 +22,6 @@ const FORGET_MS = 120_000
 const HOLD_MS = 700
 /** A name server delays a route by up to 2 s during an election, and clients wait for 3 s. */
 const KEY_HOLD_MS = 2_500
-/**
- * A former leader closes its clients' connections after 2 s, and a send that is stored later than
- * that becomes a duplicate. A client's three attempts together still outlast an election.
- */
-const FORWARDED_KEY_HOLD_MS = 700
 const LOOK_MS = 100
 const MAX_TOPICS = LIMITS.routedTopics.capacity
 const MAX_WAITING = 20_000
